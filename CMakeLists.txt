@@ -67,7 +67,7 @@ if(QL3_BUILD_PROGRAM)
   find_library(tinfo_library NAMES libtinfo.a tinfo REQUIRED)
   target_link_libraries(ql3 PRIVATE ql3_options ql3client CLI11::CLI11 prometheus-cpp-pull
                                     prometheus-cpp-core ${ncursesw_library} ${tinfo_library})
-  file(STRINGS ql3--${PROJECT_VERSION}.sql views REGEX "^CREATE VIEW ql3[.]")
+  file(STRINGS ql3--1.0.0.sql views REGEX "^CREATE VIEW ql3[.]")
   list(TRANSFORM views REPLACE "^CREATE VIEW ql3[.]([a-z_]+).*" "\\1")
   list(JOIN views "," views)
   target_compile_definitions(ql3 PRIVATE QL3_VERSION="${PROJECT_VERSION}" QL3_VIEWS=",${views},")

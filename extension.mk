@@ -3,7 +3,8 @@
 
 EXTENSION = ql3 ql3_ledger
 MODULE_big = ql3
-DATA = $(wildcard ql3--*.sql ql3_ledger--*.sql)
+DATA_built = $(EXTENSION:%=%--1.0.0--1.1.0.sql)
+DATA = $(filter-out $(DATA_built),$(wildcard ql3--*.sql ql3_ledger--*.sql))
 SOURCES = $(wildcard src/core/*.cpp src/pg/*.cpp src/pg/*/*.cpp)
 OBJS = $(SOURCES:%.cpp=build/extension/%.o)
 
@@ -40,6 +41,10 @@ build/extension/%.o: %.cpp build/extension/flags
 	@$(compile) -MMD -MP -c -o $@ $<
 
 $(shlib): src/pg/exports.map
+
+# An update script is joined from one file per subject.
+%--1.0.0--1.1.0.sql: $(wildcard src/sql/*/1.1.0 src/sql/*/1.1.0/*.sql)
+	@cat $(sort $(wildcard src/sql/$*/1.1.0/*.sql)) >$@
 
 # The module that tortures the boundary (test/t/boundary). `make pgroot` alone installs it, into build/pgroot.
 torture = build/torture/ql3_torture.so

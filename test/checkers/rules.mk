@@ -7,7 +7,7 @@ CLANG ?= clang++
 unified = build/unified
 parts = core client cli pg test-core test-client
 version := $(shell sed -nE "s/^default_version *= *'(.*)'.*/\1/p" ql3.control)
-views := $(shell sed -nE 's/^CREATE VIEW ql3[.]([a-z_]+).*/,\1/p' ql3--$(version).sql | tr -d '\n'),
+views := $(shell sed -nE 's/^CREATE VIEW ql3[.]([a-z_]+).*/,\1/p' ql3--1.0.0.sql | tr -d '\n'),
 
 # Headers of the server and of libraries are not ours to warn about.
 language = -std=c++20 -Isrc -Itest/unit -isystem $(shell $(PG_CONFIG) --includedir-server) \
