@@ -1,0 +1,286 @@
+-- Leases and exit records of "ql3 run". An incarnation is one start of a wrapped worker.
+--
+-- Run this as the owner of the source view, in one transaction. It can be rerun.
+-- Any role with USAGE on the schema may call the functions. They change only the incarnations of
+-- the session's login role, apart from pruning.
+
+CREATE TABLE IF NOT EXISTS @schema@.@prefix@_incarnations (
+  id             text COLLATE "C" PRIMARY KEY,  -- TAG/ROLE, so roles cannot share an incarnation
+  role           name NOT NULL,
+  host           text NOT NULL CHECK (length(host) <= 255),
+  pid            integer NOT NULL,              -- of the wrapper
+  pooled         boolean NOT NULL,              -- the wrapper connects through a pooler
+  client_addr    inet,
+  started_at     timestamptz NOT NULL,
+  lease          interval NOT NULL CHECK (lease BETWEEN '1 second' AND '1 hour'),
+  freezes        boolean NOT NULL DEFAULT false,  -- only then can the lease expire
+  renewed_at     timestamptz NOT NULL,
+  steady_since   timestamptz NOT NULL,          -- renewed without a gap since then
+  server_started timestamptz,                   -- identifies the server of the last renewal
+  ended_at       timestamptz,
+  how            text CHECK (how IN ('exited', 'expired')),
+  wait_status    integer,
+  released_at    timestamptz                    -- no session of the worker can commit any more
+);
+
+DO $ql3$
+DECLARE
+  incarnations record;
+  grantee text;
+BEGIN
+  SELECT c.* INTO STRICT incarnations
+    FROM pg_catalog.pg_class AS c
+   WHERE c.reltype = pg_catalog.pg_typeof(NULL::@schema@.@prefix@_incarnations)::oid;
+  IF pg_catalog.pg_get_userbyid(incarnations.relowner) <> current_user THEN
+    RAISE 'table % belongs to another role', incarnations.oid::regclass;
+  END IF;
+
+  -- Default privileges must not let one role write another's rows.
+  FOR grantee IN
+    SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
+      FROM pg_catalog.aclexplode(incarnations.relacl) AS a
+     WHERE a.grantee <> incarnations.relowner
+  LOOP
+    EXECUTE pg_catalog.format('REVOKE INSERT, UPDATE, DELETE, TRUNCATE, TRIGGER ON %s FROM %s',
+                              incarnations.oid::regclass, grantee);
+  END LOOP;
+END $ql3$;
+
+-- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_guard() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE') THEN
+    RAISE insufficient_privilege
+      USING MESSAGE = format('only the owner of table %s may change it', TG_RELID::regclass);
+  END IF;
+  RETURN NULL;
+END $ql3$;
+
+DROP TRIGGER IF EXISTS ql3_guard ON @schema@.@prefix@_incarnations;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON @schema@.@prefix@_incarnations
+  FOR EACH STATEMENT EXECUTE FUNCTION @schema@.@prefix@_incarnation_guard();
+
+-- With these, a renewal reads only the rows that need work.
+CREATE INDEX IF NOT EXISTS @prefix@_incarnations_leased
+  ON @schema@.@prefix@_incarnations (role, renewed_at) WHERE ended_at IS NULL AND freezes;
+CREATE INDEX IF NOT EXISTS @prefix@_incarnations_ended
+  ON @schema@.@prefix@_incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
+
+-- The source view joins this. Only a released incarnation is evidence of death.
+CREATE OR REPLACE VIEW @schema@.@prefix@_incarnation_states AS
+SELECT id AS incarnation,
+       CASE WHEN released_at IS NOT NULL THEN how
+            WHEN ended_at IS NULL AND renewed_at + lease >= statement_timestamp() THEN 'running'
+            ELSE 'lapsed'
+       END AS incarnation_state,
+       wait_status AS incarnation_status
+  FROM @schema@.@prefix@_incarnations;
+
+-- The incarnation of the current connection, or NULL if it has none or a pooler may have left
+-- another client's name on it. A name is reliable if it came in the startup packet, or if it has
+-- the suffix of PgBouncer's application_name_add_host or of "ql3 run --trust-pooler".
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
+DECLARE
+  tag text := current_setting('application_name');
+BEGIN
+  IF tag LIKE 'ql3:________________ - %' THEN
+    RETURN left(tag, 20) || '/' || session_user::text;
+  ELSIF tag LIKE 'ql3:________________' THEN
+    -- Resetting the name returns its startup value, far faster than pg_settings does.
+    IF set_config('application_name', NULL, true) = tag THEN
+      RETURN tag || '/' || session_user::text;
+    END IF;
+    PERFORM set_config('application_name', tag, true);
+  END IF;
+  RETURN NULL;
+END $ql3$;
+
+-- A new row cannot expire before its first renewal: if this reply is lost, the wrapper does not
+-- know that it has a lease to enforce.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_register(
+  tag text, lease interval, host text, pid integer, age interval, pooled boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+BEGIN
+  IF tag !~ '^ql3:[0-9a-f]{16}$' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a tag is "ql3:" and 16 hexadecimal digits';
+  END IF;
+  INSERT INTO @schema@.@prefix@_incarnations
+         (id, role, host, pid, pooled, client_addr, started_at, lease, renewed_at, steady_since)
+  VALUES (tag || '/' || session_user::text, session_user, host, pid, pooled, inet_client_addr(),
+          now() - age, lease, now(), now())
+      ON CONFLICT DO NOTHING;
+END $ql3$;
+
+-- Renews the caller's lease and expires other leases of its role. Returns 'renewed', 'release'
+-- (renewed, and some incarnation awaits release), 'ended' or 'missing'.
+--
+-- A lease expires half its length after its end. That time counts only while the caller itself
+-- renews on one server without a gap, so an outage or a clock step expires nothing.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_renew(tag text, will_freeze boolean)
+RETURNS text LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off AS $ql3$
+DECLARE
+  me record;
+  moment timestamptz;
+BEGIN
+  SELECT * INTO me FROM @schema@.@prefix@_incarnations
+   WHERE id = tag || '/' || session_user::text FOR UPDATE;
+  IF NOT FOUND OR me.role <> session_user THEN
+    RETURN 'missing';
+  ELSIF me.ended_at IS NOT NULL THEN
+    RETURN 'ended';
+  END IF;
+
+  -- The wrapper relies on an acknowledged renewal, so it must survive a crash.
+  IF current_setting('synchronous_commit') = 'off' THEN
+    PERFORM set_config('synchronous_commit', 'local', true);
+  END IF;
+
+  moment := clock_timestamp();
+  IF me.renewed_at NOT BETWEEN moment - me.lease / 3 AND moment
+     OR me.server_started IS DISTINCT FROM pg_postmaster_start_time() THEN
+    me.steady_since := moment;
+  END IF;
+  UPDATE @schema@.@prefix@_incarnations
+     SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
+         server_started = pg_postmaster_start_time()
+   WHERE id = me.id;
+
+  -- The longer of the two leases applies: a caller with a long lease overlooks short outages.
+  UPDATE @schema@.@prefix@_incarnations
+     SET ended_at = moment, how = 'expired'
+   WHERE id = ANY (ARRAY(
+           SELECT id FROM @schema@.@prefix@_incarnations
+            WHERE role = session_user AND ended_at IS NULL AND freezes
+              AND renewed_at < moment - me.lease * 1.5
+              AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
+              FOR UPDATE SKIP LOCKED));
+
+  PERFORM FROM @schema@.@prefix@_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL LIMIT 1;
+  RETURN CASE WHEN FOUND THEN 'release' ELSE 'renewed' END;
+END $ql3$;
+
+-- Records that the worker's whole process tree was reaped.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_exit(tag text, status integer)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+  UPDATE @schema@.@prefix@_incarnations
+     SET ended_at = clock_timestamp(), how = 'exited', wait_status = status
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+$ql3$;
+
+-- The next three functions give the release function its access to the table and the source.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_ended()
+RETURNS SETOF @schema@.@prefix@_incarnations LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  SELECT * FROM @schema@.@prefix@_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL
+$ql3$;
+
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_has_job(text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN EXISTS (SELECT FROM @source@ AS job
+                  WHERE job.incarnation = $1 || '/' || session_user::text);
+END $ql3$;
+
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_released(tag text)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  UPDATE @schema@.@prefix@_incarnations
+     SET released_at = clock_timestamp()
+   WHERE id = (SELECT id FROM @schema@.@prefix@_incarnations
+                WHERE id = tag || '/' || session_user::text AND role = session_user
+                  AND ended_at IS NOT NULL AND released_at IS NULL
+                  FOR UPDATE SKIP LOCKED)
+$ql3$;
+
+-- Releases each ended incarnation of the caller's role once none of its sessions can commit, and
+-- returns the tags that still wait. Runs with the caller's privileges. A session that is known
+-- to be the worker's is terminated. Any other session with the tag is awaited until it is idle.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_release() RETURNS SETOF text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  dead record;
+  backend record;
+  tag text;
+  owned boolean;
+  waiting boolean;
+BEGIN
+  FOR dead IN SELECT * FROM @schema@.@prefix@_incarnation_ended() LOOP
+    tag := left(dead.id, 20);
+    waiting := false;
+    PERFORM pg_stat_clear_snapshot();
+    FOR backend IN
+      SELECT * FROM pg_stat_activity
+       WHERE left(application_name, 20) = tag AND usename = session_user
+         AND datname = current_database() AND pid <> pg_backend_pid()
+    LOOP
+      IF backend.application_name = tag THEN
+        -- A job names the tag only if the worker claimed it over a direct connection.
+        owned := NOT dead.pooled
+                 AND backend.client_addr IS NOT DISTINCT FROM dead.client_addr
+                 AND backend.backend_start >= dead.started_at
+                 AND @schema@.@prefix@_incarnation_has_job(tag);
+      ELSE
+        -- A pooler cannot pass on a connection inside a transaction block, and it discards one
+        -- whose client disconnected during a statement.
+        owned := backend.application_name LIKE tag || ' - %'
+                 AND backend.xact_start < dead.ended_at
+                 AND (backend.state = 'idle in transaction' OR dead.how = 'exited');
+      END IF;
+
+      IF owned THEN
+        waiting := true;
+        BEGIN
+          PERFORM pg_terminate_backend(backend.pid);
+        EXCEPTION WHEN insufficient_privilege THEN
+          NULL;  -- wait until the session ends by itself
+        END;
+      ELSIF coalesce(backend.state, '') NOT IN ('idle', 'idle in transaction (aborted)') THEN
+        waiting := true;
+      END IF;
+    END LOOP;
+
+    IF waiting THEN
+      RETURN NEXT tag;
+    ELSE
+      PERFORM @schema@.@prefix@_incarnation_released(tag);
+    END IF;
+  END LOOP;
+END $ql3$;
+
+-- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
+-- again if it is still alive.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_prune() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+BEGIN
+  DELETE FROM @schema@.@prefix@_incarnations
+   WHERE id = ANY (ARRAY(
+           SELECT i.id FROM @schema@.@prefix@_incarnations AS i
+            WHERE (i.released_at < now() - interval '2 hours'
+                   OR NOT i.freezes AND i.renewed_at < now() - interval '7 days')
+              AND i.id NOT IN (SELECT job.incarnation FROM @source@ AS job
+                                WHERE job.incarnation IS NOT NULL)
+            LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));
+END $ql3$;
+
+GRANT EXECUTE ON FUNCTION
+  @schema@.@prefix@_incarnation(),
+  @schema@.@prefix@_incarnation_register(text, interval, text, integer, interval, boolean),
+  @schema@.@prefix@_incarnation_renew(text, boolean),
+  @schema@.@prefix@_incarnation_exit(text, integer),
+  @schema@.@prefix@_incarnation_ended(),
+  @schema@.@prefix@_incarnation_has_job(text),
+  @schema@.@prefix@_incarnation_released(text),
+  @schema@.@prefix@_incarnation_release(),
+  @schema@.@prefix@_incarnation_prune()
+  TO PUBLIC;
