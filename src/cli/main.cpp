@@ -18,6 +18,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
+#include "cli/options/database.hpp"
 #include "cli/output.hpp"
 
 // libldap and librtmp, which come with our libraries and are not used here, link GnuTLS. Its
@@ -69,6 +70,8 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
     }
     return program.exit(error) == 0 ? done : usage;
   }
+  log::set_least(level);
+  apply_database_url_fallback(*program.get_subcommands().front());
   return std::nullopt;
 }
 
@@ -76,7 +79,6 @@ int run_program(int argc, char** argv) {
   std::string level = "info";
   Run run;
   if (const auto code = read_command_line(argc, argv, level, run)) return *code;
-  log::set_least(level);
   try {
     return run();
   } catch (const StoreError& error) {

@@ -11,6 +11,7 @@
 
 #include "client/base/server_certificate.hpp"
 #include "client/base/values.hpp"
+#include "client/input/connection_string.hpp"
 
 namespace ql3 {
 
@@ -193,9 +194,7 @@ struct Connection::Link {
 };
 
 Connection::Connection(ConnectionOptions options) : options_(std::move(options)) {
-  if (!parse(options_.dsn)) {
-    throw StoreError(StoreCode::invalid, "the connection string is not valid");
-  }
+  options_.dsn = input::to_libpq_dsn(options_.dsn);
 }
 Connection::~Connection() = default;
 

@@ -1,0 +1,87 @@
+#include "cli/options/database.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "cli/command.hpp"
+#include "cli/log.hpp"
+#include "client/input/names.hpp"
+#include "client/input/typed_text.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+constexpr std::string_view commands_with_fallback[] = {
+    "attach",  "audit",  "detach", "explain",   "park", "pause", "ready",
+    "release", "resume", "status", "supervise", "top",  "verify"};
+
+// Empty if the variable is unset or blank.
+std::string database_variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr || input::trimmed(value).empty() ? "" : value;
+}
+
+bool libpq_environment_selects_database() {
+  const auto names = {"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGUSER", "PGSERVICE"};
+  return std::any_of(names.begin(), names.end(),
+                     [](const char* name) { return !database_variable(name).empty(); });
+}
+
+// Recovery commands change dispatches when they work on the built-in kind "dispatch".
+bool changes_dispatch_kind(const CLI::App& command) {
+  if (command.get_name() == "explain") return false;
+  for (const char* name : {"KIND", "--probe"}) {
+    const CLI::Option* const option = command.get_option_no_throw(name);
+    if (option == nullptr) continue;
+    for (const std::string& value : option->results()) {
+      if (input::same_name(value.substr(0, value.find('=')), "dispatch")) return true;
+    }
+  }
+  return false;
+}
+
+// Empty if the default database exists. A server that is starting, full or slow still counts.
+std::string default_connection_failure() {
+  ConnectionOptions options = connection_to({});
+  options.read_write = false;
+  try {
+    Connection(options).query("SELECT 1", {}, act_limit);
+  } catch (const StoreError& error) {
+    const bool is_slow = std::string_view(error.what()).ends_with("took too long");
+    if (error.code() == StoreCode::unreachable && !is_slow) return error.what();
+  }
+  return {};
+}
+
+}  // namespace
+
+CLI::Option* add_dsn_option(CLI::App& app, std::string& into) {
+  into = database_variable("DATABASE_URL");
+  return app
+      .add_option("--dsn", into, fmt::format("{} (default: QL3_DSN, then DATABASE_URL)", dsn_help))
+      ->envname("QL3_DSN")
+      ->check(blank_fault);
+}
+
+void apply_database_url_fallback(CLI::App& command) {
+  const std::string url = database_variable("DATABASE_URL");
+  CLI::Option* const dsn = command.get_option_no_throw("--dsn");
+  if (url.empty() || dsn == nullptr || dsn->count() > 0) return;
+  const bool is_eligible = std::count(std::begin(commands_with_fallback),
+                                      std::end(commands_with_fallback), command.get_name()) > 0;
+  if (!is_eligible || changes_dispatch_kind(command)) return;
+  if (libpq_environment_selects_database()) return;
+  const std::string failure = default_connection_failure();
+  if (failure.empty()) return;
+  log::warn("using DATABASE_URL, because QL3_DSN is not set and libpq's default failed ({})",
+            failure);
+  dsn->add_result(url);
+  dsn->run_callback();
+}
+
+}  // namespace ql3::cli

@@ -1,0 +1,224 @@
+#include "client/input/url_parameters.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <new>
+#include <optional>
+#include <span>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <libpq-fe.h>
+
+#include "client/input/names.hpp"
+#include "client/input/typed_text.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::input {
+
+namespace {
+
+// These configure the application's pool, driver or session. None selects the server, the database
+// or the role, and none affects TLS. They are compared with same_name().
+constexpr std::string_view application_only_parameters[] = {
+    // Prisma
+    "schema", "pgbouncer", "connection_limit", "pool_timeout", "socket_timeout",
+    "statement_cache_size", "max_connection_lifetime", "max_idle_connection_lifetime",
+    // Rails
+    "pool", "encoding", "timeout", "checkout_timeout", "idle_timeout", "reaping_frequency",
+    "prepared_statements", "advisory_locks", "statement_limit", "schema_search_path",
+    "min_messages", "reconnect", "max_connections", "min_connections",
+    // Ecto
+    "pool_size", "pool_count", "queue_target", "queue_interval", "idle_interval", "prepare",
+    // SQLAlchemy and Django
+    "prepared_statement_cache_size", "prepare_threshold", "async_fallback", "command_timeout",
+    "max_overflow", "pool_recycle", "pool_pre_ping", "conn_max_age", "conn_health_checks",
+    // pgx
+    "pool_max_conns", "pool_min_conns", "pool_min_idle_conns", "pool_max_conn_lifetime",
+    "pool_max_conn_lifetime_jitter", "pool_max_conn_idle_time", "pool_health_check_period",
+    "statement_cache_capacity", "description_cache_capacity", "default_query_exec_mode",
+    // node-postgres
+    "query_timeout", "uselibpqcompat", "connectionTimeoutMillis", "idleTimeoutMillis",
+    // JDBC
+    "currentSchema", "loginTimeout", "tcpKeepAlive", "reWriteBatchedInserts", "stringtype",
+    "defaultRowFetchSize", "preferQueryMode",
+    // Doctrine
+    "serverVersion", "charset",
+    // Session settings that several drivers accept
+    "search_path", "timezone", "statement_timeout", "lock_timeout",
+    "idle_in_transaction_session_timeout"};
+
+// These affect TLS or the choice of server, and have no exact equivalent in libpq.
+constexpr std::string_view untranslatable_parameters[] = {"sslidentity",      "sslfactory",
+                                                          "sslfactoryarg",    "sslhostnameverifier",
+                                                          "targetServerType", "socketFactory"};
+
+constexpr std::string_view libpq_sslmodes[] = {"disable", "allow",     "prefer",
+                                               "require", "verify-ca", "verify-full"};
+
+bool lists_parameter(std::span<const std::string_view> list, std::string_view name) {
+  return std::any_of(list.begin(), list.end(),
+                     [name](std::string_view entry) { return same_name(entry, name); });
+}
+
+// Combines the parameters ssl, sslmode and sslaccept into one sslmode, whatever their order.
+class UrlTlsSettings {
+ public:
+  explicit UrlTlsSettings(UrlDialect dialect) : dialect_(dialect) {}
+
+  // Returns false if the parameter is none of the three.
+  bool read(std::string_view name, const std::string& value) {
+    if (same_name(name, "sslmode")) {
+      read_mode("sslmode", value);
+    } else if (same_name(name, "ssl")) {
+      read_switch(value);
+    } else if (same_name(name, "sslaccept")) {
+      if (value != "strict" && value != "accept_invalid_certs") {
+        reject_connection_string("sslaccept must be strict or accept_invalid_certs");
+      }
+      strict_ = strict_ || value == "strict";
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  // Empty if the URL leaves the choice to libpq.
+  std::string sslmode() const {
+    if (strict_) {
+      if (mode_ == "disable") reject_connection_string("sslaccept=strict contradicts sslmode");
+      return "verify-full";
+    }
+    if (!implied_mode_.empty() && (mode_ == "disable" || mode_ == "allow" || mode_ == "prefer")) {
+      reject_connection_string("ssl requires TLS but sslmode does not; remove one of them");
+    }
+    return mode_.empty() ? implied_mode_ : mode_;
+  }
+
+ private:
+  void read_mode(std::string_view name, const std::string& value) {
+    const std::string mode = value == "no-verify" ? "require" : value;
+    if (!is_libpq_sslmode(mode)) {
+      reject_connection_string(fmt::format("the value of {} is unknown; set sslmode to one of {}",
+                                           name, fmt::join(libpq_sslmodes, ", ")));
+    }
+    if (!mode_.empty() && mode_ != mode) {
+      reject_connection_string("sslmode is specified twice, with different values");
+    }
+    mode_ = mode;
+  }
+
+  void read_switch(const std::string& value) {
+    if (value == "true" && dialect_ == UrlDialect::libpq) {
+      if (implied_mode_.empty()) implied_mode_ = "require";  // libpq's own reading
+    } else if (value == "true" || value == "1" || value.empty()) {
+      implied_mode_ = "verify-full";
+    } else if (value != "false" && value != "0") {
+      read_mode("ssl", value);
+    }
+  }
+
+  UrlDialect dialect_;
+  std::string mode_;
+  std::string implied_mode_;
+  bool strict_ = false;
+};
+
+// Other drivers accept a bare '=' in a value, and decode '+' as a space.
+std::string libpq_query_value(std::string_view value, UrlDialect dialect) {
+  std::string encoded;
+  for (const char c : value) {
+    if (c == '=') {
+      encoded += "%3D";
+    } else if (c == ' ' || (c == '+' && dialect != UrlDialect::libpq)) {
+      encoded += "%20";
+    } else {
+      encoded += c;
+    }
+  }
+  return encoded;
+}
+
+}  // namespace
+
+const std::vector<std::string>& libpq_keywords() {
+  static const std::vector<std::string> keywords = [] {
+    const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
+        PQconninfoParse("", nullptr), PQconninfoFree);
+    if (!options) throw std::bad_alloc();
+    std::vector<std::string> names;
+    for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
+      names.emplace_back(option->keyword);
+    }
+    return names;
+  }();
+  return keywords;
+}
+
+bool is_libpq_keyword(std::string_view name) {
+  return std::count(libpq_keywords().begin(), libpq_keywords().end(), name) > 0;
+}
+
+bool is_libpq_sslmode(std::string_view value) {
+  return std::count(std::begin(libpq_sslmodes), std::end(libpq_sslmodes), value) > 0;
+}
+
+void reject_connection_string(std::string_view cause) {
+  throw StoreError(StoreCode::invalid,
+                   fmt::format("the connection string is not valid: {}", cause));
+}
+
+void reject_unknown_parameter(std::string_view name, bool follows_password) {
+  const bool is_identifier =
+      !name.empty() && name.size() <= 40 &&
+      lower_case(name).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") == name.npos;
+  if (is_identifier) {
+    if (lists_parameter(untranslatable_parameters, name)) {
+      reject_connection_string(fmt::format("parameter \"{}\" has no equivalent in libpq", name));
+    }
+    if (const auto similar = suggest_name(name, libpq_keywords())) {
+      reject_connection_string(
+          fmt::format("unknown parameter \"{}\"; did you mean \"{}\"?", name, *similar));
+    }
+    if (!follows_password) reject_connection_string(fmt::format("unknown parameter \"{}\"", name));
+  }
+  reject_connection_string(
+      "a parameter is unknown (not shown, as it may be part of the password); special characters "
+      "need percent-encoding in a URL, and single quotes in keyword=value form");
+}
+
+std::string translate_url_query(std::string_view query, UrlDialect dialect) {
+  std::vector<std::string> translated;
+  UrlTlsSettings tls(dialect);
+  bool follows_password = false;
+  std::istringstream pairs{std::string(query)};
+  for (std::string pair; std::getline(pairs, pair, '&');) {
+    if (pair.empty()) continue;
+    const std::size_t equals = pair.find('=');
+    const std::string name = pair.substr(0, equals);
+    const std::string value = equals == pair.npos ? "" : pair.substr(equals + 1);
+    if (tls.read(name, lower_case(value))) continue;
+    if (const auto keyword = match_name(name, libpq_keywords())) {
+      if (equals == pair.npos) {
+        reject_connection_string(fmt::format("parameter \"{}\" has no value", *keyword));
+      }
+      translated.push_back(*keyword + "=" + libpq_query_value(value, dialect));
+      follows_password = follows_password || keyword->ends_with("password");
+    } else if (!lists_parameter(application_only_parameters, name)) {
+      reject_unknown_parameter(name, follows_password || query.find('@') != query.npos);
+    } else if (value.find_first_of("?;= ") != value.npos) {
+      // Dropping "schema=public?sslmode=require" whole would drop the TLS requirement.
+      reject_connection_string(fmt::format(
+          "the value of \"{}\" seems to contain another parameter; separate parameters with &",
+          name));
+    }
+  }
+  if (const std::string mode = tls.sslmode(); !mode.empty()) {
+    translated.push_back("sslmode=" + mode);
+  }
+  return fmt::format("{}", fmt::join(translated, "&"));
+}
+
+}  // namespace ql3::input

@@ -1,0 +1,28 @@
+// The query parameters that database drivers other than libpq put into a URL.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ql3::input {
+
+// The driver family that a URL's scheme implies. Families disagree on what ssl=true verifies.
+enum class UrlDialect { libpq, other };
+
+// Translates the part after '?'. Values stay percent-encoded. Throws StoreError (invalid).
+std::string translate_url_query(std::string_view query, UrlDialect dialect);
+
+// The parameters that the linked libpq knows.
+const std::vector<std::string>& libpq_keywords();
+
+bool is_libpq_keyword(std::string_view name);
+bool is_libpq_sslmode(std::string_view value);
+
+[[noreturn]] void reject_connection_string(std::string_view cause);
+
+// Text that follows a password may be the rest of that password, so it is named only if it
+// resembles a real parameter.
+[[noreturn]] void reject_unknown_parameter(std::string_view name, bool follows_password);
+
+}  // namespace ql3::input
