@@ -1,6 +1,7 @@
 // The probe that looks for a process on this host: `process:`.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string>
 
@@ -17,14 +18,14 @@ class QL3_API ProcessProbe final : public Probe {
  public:
   // A container sees its own processes only. There the answer is unknown, unless `same_container`
   // says that the workers run in this very one.
-  explicit ProcessProbe(bool same_container = false) : same_container_(same_container) {}
+  explicit ProcessProbe(bool same_container = false);
 
   std::string identity() const override { return "process"; }
   ProbeAnswer judge(const Target& target, const ProbeCall& call) override;
   bool judge_page(std::span<const Target> page, const PageCall& call) override;
 
  private:
-  bool same_container_;
+  std::shared_ptr<Probe> probe_;
 };
 
 }  // namespace ql3

@@ -17,6 +17,7 @@ struct SuperviseOptions {
   std::string probe_ca;
   std::string kubernetes_server;
   std::string kubernetes_token;
+  bool kubernetes_all_workers = false;
   std::optional<int> page_size;
   Milliseconds lease = std::chrono::seconds(30);
   Milliseconds interval = std::chrono::seconds(1);

@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "cli/command.hpp"
+#include "client/process/probe.hpp"
+#include "client/worker/combined_probe.hpp"
 #include "client/exec_probe.hpp"
 #include "client/http_probe.hpp"
 #include "client/kubernetes_probe.hpp"
@@ -104,6 +107,42 @@ std::shared_ptr<const ProbeRegistry> make_probes(const SuperviseOptions& options
         "--kubernetes-server or --kubernetes-token is given, but there is no kubernetes probe");
   }
   return probes;
+}
+
+ProbeChoice choose_probes(const SuperviseOptions& options) {
+  ProbeChoice choice;
+  choice.timeout = timeout_for(options);
+  const auto all = make_probes(options);
+  for (const std::string& text : options.probes) {
+    std::string kind = text.substr(0, text.find('='));
+    std::replace(kind.begin(), kind.end(), '-', '_');
+    const std::string address = text.substr(kind.size() + 1);
+    if (address.starts_with("process:")) {
+      choice.built_in[kind] = combine_probes(make_process_probe(address != "process:"), nullptr);
+    } else {
+      choice.custom.add(kind, all->find(kind)->probe, choice.timeout);
+    }
+  }
+  if (options.probes.empty()) choice.automatic = combine_probes(make_process_probe(false), nullptr);
+  return choice;
+}
+
+void add_probe_options(CLI::App& app, SuperviseOptions& options) {
+  app.add_option("--probe", options.probes,
+                 probe_forms() + ". May be repeated. Default: the built-in probes that apply here")
+      ->allow_extra_args(false);
+  app.add_option("--probe-ca", options.probe_ca,
+                 "CA certificates (PEM file) for https and kubernetes probes, instead of the "
+                 "system's")
+      ->check(blank_fault);
+  app.add_option("--kubernetes-server", options.kubernetes_server,
+                 "API server for kubernetes probes. Default: that of the supervisor's cluster")
+      ->check(blank_fault)
+      ->type_name("URL");
+  app.add_option("--kubernetes-token", options.kubernetes_token,
+                 "file with a bearer token for it. Default: that of the pod's service account")
+      ->check(blank_fault)
+      ->type_name("FILE");
 }
 
 }  // namespace ql3::cli

@@ -14,6 +14,8 @@ namespace {
 
 using Json = nlohmann::json;
 
+constexpr std::chrono::seconds clocks_apart_max{5};
+
 // Pods of one request: some 10 KB each.
 constexpr int page_size = 250;
 constexpr std::size_t page_bytes_max = 32 * 1024 * 1024;
@@ -52,7 +54,7 @@ struct Container {
 };
 
 // A container that began anew is another worker than the one that lived at `started_at`.
-Container look_at(const Json& status, const std::optional<std::int64_t>& started_at) {
+Container look_at(const Json& status, const std::optional<UnixTime>& started_at) {
   const std::string ended = text_at(status, "/state/terminated/reason");
   if (status.contains("/state/terminated"_json_pointer)) return {Seen::ended, "ended: " + ended};
   if (status.contains("/state/waiting"_json_pointer)) {
@@ -61,7 +63,7 @@ Container look_at(const Json& status, const std::optional<std::int64_t>& started
     return {ran ? Seen::ended : Seen::unclear, why};
   }
   const std::string since = text_at(status, "/state/running/startedAt");
-  const auto began = unix_seconds(since);
+  const auto began = unix_time(since);
   if (!began) return {Seen::unclear, "unknown"};
   const std::string words = "runs since " + since;
   if (!started_at || *began <= *started_at) return {Seen::alive, words};
@@ -78,7 +80,7 @@ struct Look {
 Look look_at_pod(const Json& pod, const Worker& worker, const std::string& container) {
   const std::string phase = text_at(pod, "/status/phase");
   if (phase == "Succeeded" || phase == "Failed") return {Seen::ended, "ended"};
-  const auto created = unix_seconds(text_at(pod, "/metadata/creationTimestamp"));
+  const auto created = unix_time(text_at(pod, "/metadata/creationTimestamp"));
   if (created && worker.started_at && *created > *worker.started_at + clocks_apart_max) {
     return {Seen::ended, "was replaced by one of the same name"};
   }

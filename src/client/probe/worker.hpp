@@ -1,6 +1,7 @@
-// Who works on a job, as the further columns of its source's row tell it.
+// The identity of a job's worker, read from the additional columns of its source row.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,21 +10,44 @@
 
 namespace ql3 {
 
+// A wall-clock time, counted from 1970.
+using UnixTime = std::chrono::microseconds;
+
+// An empty string or a PID of 0 means that the row does not provide the value.
 struct Worker {
-  std::string host;        // empty: not known, as for the next two
-  std::string pod;         // the column `pod`, else `host`
-  std::string name_space;  // of the pod
-  std::int64_t pid = 0;    // 0: not known
-  // A moment at which it lived, in seconds since 1970: its start, or when it took the job.
-  std::optional<std::int64_t> started_at;
+  // From `worker_name` if that is not NULL, otherwise from `host` and `pid`.
+  std::string host;  // a host name or an IP address
+  std::int64_t pid = 0;
+  // The queue may have truncated `host`, so it is only known to be a prefix.
+  bool host_truncated = false;
+  // When the worker generated its name, by its own clock. River's default id contains this.
+  std::optional<UnixTime> named_at;
+
+  std::string pod;  // the column `pod`, else `host`
+  bool pod_stated = false;
+  std::string name_space;
+  std::string pod_uid;
+
+  std::string boot_id;
+  std::string pid_namespace;  // the inode number, without "pid:[" and "]"
+
+  // A moment at which the worker was alive, by the database's clock or by its own.
+  std::optional<UnixTime> started_at;
+
+  std::string incarnation;
+  std::string incarnation_state;
+  std::optional<int> incarnation_status;
+
+  bool operator==(const Worker&) const = default;
 };
 
 Worker worker_of(const Target& target);
 
-// Of a time in ISO 8601, as PostgreSQL and Kubernetes write it; nothing when it is none.
-std::optional<std::int64_t> unix_seconds(const std::string& time);
+// The same for the columns alone, given as a JSON object.
+Worker worker_of_columns(const std::string& columns);
 
-// How far the clock of the database and that of a host may be apart.
-inline constexpr std::int64_t clocks_apart_max = 5;
+// Parse ISO 8601 with a time zone, as PostgreSQL and Kubernetes write it.
+std::optional<UnixTime> unix_time(const std::string& time);
+std::optional<std::int64_t> unix_seconds(const std::string& time);
 
 }  // namespace ql3

@@ -1,0 +1,12 @@
+// The `process:` probe: gathers the facts that process/rules.hpp decides on.
+#pragma once
+
+#include <memory>
+
+#include "client/worker/worker_probe.hpp"
+
+namespace ql3 {
+
+std::shared_ptr<WorkerProbe> make_process_probe(bool same_container);
+
+}  // namespace ql3

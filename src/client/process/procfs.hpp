@@ -1,0 +1,38 @@
+// Reads processes and namespaces from /proc.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "client/process/facts.hpp"
+
+namespace ql3 {
+
+// As gethostname() returns it.
+std::string read_host_name();
+
+// Where this process runs. `pid_namespace` is empty if /proc belongs to another namespace.
+ProcessPlace read_process_place();
+
+struct ProcessLookup {
+  std::optional<LiveProcess> process;  // empty for a zombie, too
+  bool hidden = false;                 // the process exists but cannot be read
+};
+
+ProcessLookup read_process(std::int64_t pid);
+
+// Empty without the privilege to inspect the process.
+std::string read_pid_namespace(std::int64_t pid);
+
+// The processes in namespaces below this one.
+struct ContainerPids {
+  // From the PID that a process knows itself by to its PID here.
+  std::multimap<std::int64_t, std::int64_t> pids;
+  bool complete = true;
+};
+
+ContainerPids read_container_pids();
+
+}  // namespace ql3
