@@ -22,7 +22,10 @@ constinit statement source_row{
     "SELECT pg_catalog.format('%I.%I', relation_schema, relation_name),"
     "       CASE WHEN transition_name IS NOT NULL THEN"
     "         pg_catalog.format('%I.%I', transition_schema, transition_name)"
-    "           || '(text,text,timestamptz,text,jsonb)' END,"
+    "           || (SELECT CASE pg_catalog.max(p.pronargs) WHEN 3 THEN '(text,text,jsonb)'"
+    "                      ELSE '(text,text,timestamptz,text,jsonb)' END"
+    "                 FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace"
+    "                WHERE n.nspname = transition_schema AND p.proname = transition_name AND p.pronargs IN (3, 5)) END,"
     "       max_failures, max_hold FROM ql3.recovery_sources WHERE kind = $1",
     TEXTOID};
 
@@ -224,7 +227,7 @@ void say_facts(explanation& to, const target& of) {
   if (!of.from) return;
   long_text limits;
   if (of.from->max_failures) limits << "parked after " << std::int64_t{*of.from->max_failures} << " failures";
-  else limits << "never parked by a count of failures";
+  else limits << "the source sets no failure limit";
   limits << "; one claim may be held for ";
   if (of.from->max_hold) limits << elapsed_text(*of.from->max_hold).view();
   else limits << "any time";

@@ -1,6 +1,7 @@
 #include "pg/source/transition.hpp"
 
 #include "pg/server/extension.hpp"
+#include "pg/source/legacy_transition.hpp"
 #include "pg/source/rights.hpp"
 
 extern "C" {
@@ -23,30 +24,38 @@ struct function_facts {
   bool answers_boolean;
 };
 
+bool has_argument_types(Form_pg_proc function, const Oid* types, int count) {
+  return function->pronargs == count &&
+         memcmp(function->proargtypes.values, types, sizeof(Oid) * static_cast<std::size_t>(count)) == 0;
+}
+
 function_facts look_at(Oid function) {
   return call([&] {
     function_facts facts{};
     HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
     if (!HeapTupleIsValid(tuple)) return facts;
     auto* form = reinterpret_cast<Form_pg_proc>(GETSTRUCT(tuple));
-    bool const takes = form->prokind == PROKIND_FUNCTION && form->pronargs == argument_count &&
-                       memcmp(form->proargtypes.values, argument_types, sizeof argument_types) == 0;
+    bool const takes = form->prokind == PROKIND_FUNCTION &&
+                       (has_argument_types(form, argument_types, argument_count) ||
+                        has_argument_types(form, legacy_transition::argument_types, legacy_transition::argument_count));
     facts = {form->proowner, true, takes, form->prorettype == BOOLOID && !form->proretset};
     ReleaseSysCache(tuple);
     return facts;
   });
 }
 
+}  // namespace
+
 Oid find_transition(const source& from) {
   as_extension_owner const now;  // the caller needs no right on the schema
   return call([&] {
     List* name = list_make2(makeString(const_cast<char*>(from.transition_schema->data())),
                             makeString(const_cast<char*>(from.transition_name->data())));
-    return LookupFuncName(name, argument_count, argument_types, true);
+    Oid const current = LookupFuncName(name, argument_count, argument_types, true);
+    if (OidIsValid(current)) return current;
+    return LookupFuncName(name, legacy_transition::argument_count, legacy_transition::argument_types, true);
   });
 }
-
-}  // namespace
 
 bool is_transition_gone(const source& from) { return !OidIsValid(find_transition(from)); }
 
@@ -109,14 +118,16 @@ bool transition::call_all(const judged_incident* incidents, int count, instant u
     if (done > 0 && clock_now() >= until) break;
     const judged_incident& about = incidents[done];
     params with;
-    with.text(about.id).text(about.run_id).time(about.lost_at).text(about.verdict);
+    with.text(about.id);
+    if (info.fn_nargs != legacy_transition::argument_count) with.text(about.run_id).time(about.lost_at);
+    with.text(about.verdict);
     if (about.evidence) with.add(*about.evidence);
     else with.null();
     bool const yes = call([&] {
       LOCAL_FCINFO(given, argument_count);
-      InitFunctionCallInfoData(*given, &info, argument_count, DEFAULT_COLLATION_OID, nullptr, nullptr);
+      InitFunctionCallInfoData(*given, &info, info.fn_nargs, DEFAULT_COLLATION_OID, nullptr, nullptr);
       bool any_null = false;
-      for (int at = 0; at < argument_count; ++at) {
+      for (int at = 0; at < info.fn_nargs; ++at) {
         given->args[at].value = with.values()[at];
         given->args[at].isnull = with.nulls()[at] == 'n';
         any_null = any_null || given->args[at].isnull;

@@ -97,6 +97,9 @@ class transition {
 // Called once from _PG_init.
 void define_transition_settings();
 
+// The five-argument function of the stored name, else the legacy one, else InvalidOid. REQUIRES: the source has one.
+Oid find_transition(const source& from);
+
 // Is the transition that the source was attached with gone? REQUIRES: the source has one.
 bool is_transition_gone(const source& from);
 
