@@ -157,7 +157,7 @@ CREATE FUNCTION field(content bytea) RETURNS bytea LANGUAGE sql AS $$ SELECT int
 SELECT identity_digest = sha256(field('act') || field(convert_to(E'{1:a{1:x1:1}1:b[1.5;nt2:\u00e41:55;]}', 'UTF8'))) AS identity,
        item_digest = sha256(field('prune 3') || field('x')) AS item
 FROM ql3.dispatch_tombstones WHERE request_digest = sha256(field('prune 3'));
-SELECT arguments, (SELECT detail ~ 'it was another' FROM ql3_dispatch_claim('prune 3', 'x', 'act', arguments::jsonb, 'w', tok(45)))
+SELECT arguments, (SELECT verdict = 'identity_conflict' FROM ql3_dispatch_claim('prune 3', 'x', 'act', arguments::jsonb, 'w', tok(45)))
 FROM (VALUES ('{"a": {"x": "1"}, "b": [15e-1, null, true, "\u00e4", "5", 5.0]}'),
   ('{"a": {"x": 1}, "b": [1.5, null, true, "\u00e4", "5", 5]}'), ('{"a": {"x": "1"}, "b": [1.5, null, true, "\u00e4", "55"]}'),
   ('{"a": {"x": "1", "b": [1.5, null, true, "\u00e4", "5", 5]}}')) AS v (arguments);

@@ -104,7 +104,7 @@ INSERT INTO changes (wanted, change) VALUES
   ('rights: regress_ql3_ready_runtime has EXECUTE on function ql3.ql3_claim(% and may grant it', 'GRANT EXECUTE ON FUNCTION ql3.ql3_claim TO regress_ql3_ready_runtime WITH GRANT OPTION'),
   ('grants: regress_ql3_ready_runtime (runtime) lacks EXECUTE on FUNCTION ql3.ql3_claim(%', 'REVOKE EXECUTE ON FUNCTION ql3.ql3_claim FROM regress_ql3_ready_runtime'),
   ('grants: regress_ql3_ready_runtime (runtime) lacks USAGE on SCHEMA ql3', 'REVOKE USAGE ON SCHEMA ql3 FROM regress_ql3_ready_runtime'),
-  ('grants: regress_ql3_ready_other (observer) lacks EXECUTE%', 'INSERT INTO ql3.granted_profiles VALUES (''regress_ql3_ready_other'', ''observer'', NULL, now())'),
+  ('grants: regress_ql3_ready_other (observer) lacks EXECUTE%', 'INSERT INTO ql3.granted_profiles VALUES (''regress_ql3_ready_other'', ''observer'', NULL, now()); REVOKE EXECUTE ON FUNCTION ql3.may_see FROM regress_ql3_ready_other'),
   ('granted_roles: regress_ql3_gone (observer) is not here', 'INSERT INTO ql3.granted_profiles VALUES (''regress_ql3_gone'', ''observer'', NULL, now())'),
   ('rights: regress_ql3_ready_runtime has EXECUTE%', 'DELETE FROM ql3.granted_profiles WHERE role_name = ''regress_ql3_ready_runtime'''),
   ('grants: the owner lacks SELECT on ql3.dispatches', 'REVOKE SELECT ON ql3.dispatches FROM current_user'),

@@ -21,11 +21,11 @@ CREATE FUNCTION oracle.claim(it text, act text, arg jsonb, wr text, t uuid) RETU
 DECLARE mine oracle.attempt := oracle.own(it, t); other oracle.attempt := oracle.standing(it);
 BEGIN
   IF mine.released THEN RETURN 'released'; END IF;
+  IF oracle.other_identity(it, act, arg) THEN RETURN 'identity_conflict'; END IF;
   IF EXISTS (SELECT FROM oracle.attempt AS a WHERE a.item = it AND NOT a.released AND oracle.state(a) <> 'claimed') THEN
     RETURN (SELECT CASE oracle.state(a) WHEN 'unknown' THEN 'unknown' ELSE 'concluded' END FROM oracle.attempt AS a
              WHERE a.item = it AND NOT a.released AND oracle.state(a) <> 'claimed' ORDER BY a.n LIMIT 1);
   END IF;
-  IF oracle.other_identity(it, act, arg) THEN RETURN 'identity_conflict'; END IF;
   IF mine.n IS NOT NULL AND mine.writer = wr THEN RETURN 'recorded'; END IF;
   IF mine.n IS NOT NULL THEN other := mine; END IF;
   -- Nobody is at it any more, and it may have happened.

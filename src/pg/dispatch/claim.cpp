@@ -16,14 +16,16 @@ namespace ql3::pg {
 
 namespace {
 
-// What became of the item, and when somebody may try again.
-std::string_view finished_detail(dispatch_state state) {
+// What became of the item, and when somebody may try again. Absent unless the outcome is certain.
+std::optional<std::string_view> finished_detail(dispatch_state state) {
   switch (state) {
     case dispatch_state::succeeded:
       return "it succeeded before, so nothing was run now; only a new order gets a new request uid";
     case dispatch_state::failed:
       return "it failed before, and nothing was run now; to try again, use a new request uid";
-    default: return "it was not sent, and nothing was run now; to try again, use a new request uid";
+    case dispatch_state::not_sent:
+      return "it was not sent, and nothing was run now; to try again, use a new request uid";
+    default: return std::nullopt;
   }
 }
 
@@ -65,24 +67,31 @@ message_text<512> unknown_detail(const attempt_row& row) {
                    " has the commands that record what you saw");
 }
 
+// `stored` is absent if every attempt of the item was released, which proves that none was sent.
+std::string_view stored_outcome(const std::optional<attempt_row>& stored) {
+  if (!stored) return to_text(dispatch_state::not_sent);
+  dispatch_state const state = state_of(stored->facts);
+  if (state != dispatch_state::claimed) return to_text(state);
+  return is_unknown(*stored) ? "unknown" : "none yet";
+}
+
 // The verdicts in the documented order; the first that holds is the answer. REQUIRES: the
 // item's lock.
 claim_verdict claim_item(const dispatch_request& request) {
   std::optional<attempt_row> const own = attempt_of_token(request.name, request.with.digest);
   if (own && own->facts.released) return {"released", own, "the token was released: make a new one"};
-  std::optional<std::string_view> const key = difference_from_known(request.name, request.what);
-  // What is known about the item comes first, whatever is asked for now.
-  if (std::optional<attempt_row> const done = concluded_attempt(request.name)) {
-    dispatch_state const state = state_of(done->facts);
-    bool const unknown = state == dispatch_state::unknown;
-    message_text<512> detail = unknown ? unknown_detail(*done) : message_text<512>() << finished_detail(state);
-    if (key) detail << "; it was another " << quoted{*key};
-    return {unknown ? "unknown" : "concluded", done, kept_view(detail)};
-  }
-  if (key) {
+  std::optional<attempt_row> const done = concluded_attempt(request.name);
+  if (std::optional<std::string_view> const key = difference_from_known(request.name, request.what)) {
+    std::optional<attempt_row> const stored = done ? done : unreleased_attempt(request.name);
     message_text<512> detail;
-    detail << "the item has another " << quoted{*key} << "; another action needs another item or request uid";
-    return {"identity_conflict", unreleased_attempt(request.name), kept_view(detail)};
+    detail << "the item is recorded with another " << quoted{*key} << " (stored outcome: " << stored_outcome(stored)
+           << "); nothing was run now";
+    return {"identity_conflict", stored, kept_view(detail)};
+  }
+  if (done) {
+    if (std::optional<std::string_view> const detail = finished_detail(state_of(done->facts)))
+      return {"concluded", done, detail};
+    return {"unknown", done, kept_view(unknown_detail(*done))};
   }
   if (std::optional<attempt_row> const present = own ? own : unreleased_attempt(request.name)) {
     if (is_own(*present, request)) return {"recorded", present, {}};

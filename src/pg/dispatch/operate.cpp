@@ -100,7 +100,7 @@ Datum dispatch_record(FunctionCallInfo fcinfo) {
     if (unreleased_attempt(name)) return false;
     if (std::optional<std::string_view> const key = difference_from_known(name, what))
       throw error(sqlstate::invalid_parameter, (message_text<256>() << "the item has another " << quoted{*key}).view(),
-                  "Another action is another item or request uid.");
+                  "Pass the action and arguments that ql3.ql3_dispatch_observe() shows for the item.");
     live_lineage const live = read_live_lineage();
     token const nobody = random_token();  // nobody has it, so no writer can settle this attempt
     new_attempt found{};

@@ -18,6 +18,8 @@ constinit statement halts_without_event{
     "SELECT h.halt::pg_catalog.text, h.reason, h.actor, h.role_set, h.halted_at FROM ql3.dispatch_halts AS h"
     " WHERE NOT EXISTS (SELECT FROM ql3.audit_events AS e"
     "                    WHERE e.kind = 'dispatch' AND e.id = h.halt::pg_catalog.text AND e.action = 'halt_dispatch')"
+    // The first release stored no role, and always wrote the event at once, without a kind.
+    "   AND h.role_set <> ''"
     " ORDER BY h.halted_at, h.halt"};
 
 constinit statement chain_holder{
