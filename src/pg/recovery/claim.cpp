@@ -1,9 +1,10 @@
-// ql3_claim.
+// ql3_claim and ql3_claim_jobs.
 #include <algorithm>
 #include <tuple>
 
 #include "pg/dispatch/judge.hpp"
 #include "pg/recovery/claim_end.hpp"
+#include "pg/recovery/named_jobs.hpp"
 #include "pg/recovery/past_pages.hpp"
 #include "pg/recovery/sweep_places.hpp"
 #include "pg/server/locks.hpp"
@@ -17,7 +18,7 @@ namespace {
 
 constexpr int pages_forgotten_by_claim = 4;
 
-enum claim_argument : int { arg_owner, arg_page_size, arg_lease, arg_token, arg_kinds };
+enum claim_argument : int { arg_owner, arg_page_size, arg_lease, arg_token, arg_kinds, arg_named };
 
 void add_row(result_set& result, std::string_view kind, const facts& now, instant observed_at, std::string_view owner,
              const token& with, std::int64_t version, instant expires_at, std::int32_t failure_count) {
@@ -130,11 +131,13 @@ void hand_out(result_set& result, const claim_page& page, const claim_request& r
   }
 }
 
-Datum claim(FunctionCallInfo fcinfo) {
-  require_writable("ql3_claim");
-  require_read_committed("ql3_claim");
+Datum claim_as(const char* function, FunctionCallInfo fcinfo, bool with_names) {
+  require_writable(function);
+  require_read_committed(function);
   arguments const given(fcinfo);
   claim_request request{};
+  std::optional<named_jobs> named;
+  if (with_names) request.named = &named.emplace(read_named_jobs(given, arg_named));
   request.owner = given.owner(arg_owner);
   request.page_size = given.number32(arg_page_size, "page_size");
   check_page_size(request.page_size);
@@ -150,7 +153,8 @@ Datum claim(FunctionCallInfo fcinfo) {
     if (kinds) std::sort(kinds->begin(), kinds->end());
     granted_kinds const mine(runtime);
     per_source<source> const sources = sources_of(kinds, mine);
-    hold_to_end("ql3_claim");
+    if (named) check_named_kinds(*named, sources);
+    hold_to_end(function);
     intend_to_write("recovery_pages");
     if (own_token) {
       if (!try_transaction_lock(lock_space::token,
@@ -184,8 +188,12 @@ Datum claim(FunctionCallInfo fcinfo) {
   return Datum(0);
 }
 
+Datum claim(FunctionCallInfo fcinfo) { return claim_as("ql3_claim", fcinfo, false); }
+Datum claim_jobs(FunctionCallInfo fcinfo) { return claim_as("ql3_claim_jobs", fcinfo, true); }
+
 }  // namespace
 
 }  // namespace ql3::pg
 
 QL3_FUNCTION(ql3_claim, ql3::pg::claim)
+QL3_FUNCTION(ql3_claim_jobs, ql3::pg::claim_jobs)

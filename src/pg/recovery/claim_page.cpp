@@ -94,6 +94,7 @@ bool claim_page::is_taken(int reader, std::string_view id) const noexcept {
 
 // A new incident is anybody's, whoever was to look at the old one.
 bool claim_page::may_take(const locked_control& row, instant clock, bool changed) const {
+  if (has_new_evidence(row)) return true;
   if (judge(row.control, clock, changed) != claimability::claimable) return false;
   return changed || row.control.st != state::retry || !row.owner ||
          !is_left_to_another(*row.owner, request_.owner, row.control.next_claim_at, clock);
@@ -117,6 +118,7 @@ void claim_page::fill() {
   per_source<bool> more(readers_.size(), true);
   per_source<bool> unswept(readers_.size(), true);
 
+  for (int at = 0; at < kinds; ++at) take_named(at);
   // First an equal part for every kind; then what the others left over is shared by those that have more.
   for (int round = 0; round < share_rounds && missing() > 0; ++round) {
     int left = static_cast<int>(std::count(more.begin(), more.end(), true));
@@ -130,7 +132,7 @@ void claim_page::fill() {
   // A short page looks behind discovery before it says so.
   for (int step = 0; step < kinds && missing() > 0; ++step) {
     int const at = rotated(start, step, kinds);
-    if (unswept[at]) take_listed(at, missing(), walk::sweep, sweep_rows(request_.page_size));
+    if (unswept[at] && !is_surveyed(at)) take_listed(at, missing(), walk::sweep, sweep_rows(request_.page_size));
   }
   for (int at = 0; at < kinds; ++at)
     if (readers_[at].is_blind()) drop_blind(at);
@@ -138,6 +140,7 @@ void claim_page::fill() {
 }
 
 bool claim_page::take_share(int reader, int part, bool& unswept) {
+  if (is_surveyed(reader)) return take_due(reader, part);
   const source& from = readers_[reader].from();
   int const before = static_cast<int>(taken_.size());
   auto still = [&] { return part - (static_cast<int>(taken_.size()) - before); };
@@ -162,7 +165,7 @@ bool claim_page::take_due(int reader, int need) {
     instant const clock = clock_now();
     for (const locked_control& row : due) {
       if (is_taken(reader, row.id) || static_cast<int>(locked.size()) == want) continue;
-      if (!may_take(row, clock, false)) continue;
+      if (!may_take(row, clock, false) || leave_to_survey(reader, row)) continue;
       facts as_known{};
       as_known.id = row.id;
       as_known.lost_at = row.lost_at;
@@ -327,7 +330,7 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
   std::int32_t count = changed ? 0 : before.control.failure_count;
   bool const is_overdue =
       before.control.st == state::retry && before.owner && !is_next_owner(*before.owner, request_.owner);
-  if (is_overdue && !changed) {
+  if (is_overdue && !changed && !has_new_evidence(before)) {
     count = add_failure(count);
     if (exhausted(count, from.max_failures))
       return park(reader, before, count, before.detail.value_or("who was named to look next did not"));

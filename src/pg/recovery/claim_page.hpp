@@ -21,11 +21,14 @@ struct taken_target {
   std::int32_t failure_count;
 };
 
+struct named_jobs;
+
 struct claim_request {
   std::string_view owner;
   int page_size;
   std::int64_t lease;
   const unsigned char* token_digest;
+  const named_jobs* named = nullptr;  // of ql3_claim_jobs
 };
 
 class claim_page {
@@ -59,6 +62,12 @@ class claim_page {
   // Each takes up to `need` targets of one kind and answers whether the stream may have more.
   bool take_due(int reader, int need);
   bool take_listed(int reader, int need, walk which, int row_budget);
+
+  // For ql3_claim_jobs (named_jobs.cpp).
+  void take_named(int reader);
+  bool is_surveyed(int reader) const noexcept;
+  bool has_new_evidence(const locked_control& row) const noexcept;
+  bool leave_to_survey(int reader, const locked_control& row);
 
   void sort_out(int reader, const listed_rows& chunk, int need, place& reached, candidates& chosen, bool& all_seen);
   void lock_candidates(int reader, candidates& chosen);

@@ -36,6 +36,16 @@ elements open_array(Datum value, const char* name, Oid type, int width, bool by_
               (message_text<160>() << "element " << at + 1 << " of " << name << " must not be null").view());
 }
 
+bounded<std::int64_t> int64_elements(Datum array, const char* name, Oid type) {
+  bounded<std::int64_t> result;
+  const elements read = open_array(array, name, type, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE);
+  for (int at = 0; at < read.count; ++at) {
+    if (read.nulls[at]) refuse_null_element(name, at);
+    result.push_back(DatumGetInt64(read.values[at]));
+  }
+  return result;
+}
+
 }  // namespace
 
 Datum arguments::datum(int position, const char* name) const {
@@ -110,14 +120,11 @@ bounded<std::optional<Datum>> arguments::maybe_documents(int position, const cha
 }
 
 bounded<std::int64_t> arguments::numbers(int position, const char* name) const {
-  bounded<std::int64_t> result;
-  const elements read =
-      open_array(datum(position, name), name, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE);
-  for (int at = 0; at < read.count; ++at) {
-    if (read.nulls[at]) refuse_null_element(name, at);
-    result.push_back(DatumGetInt64(read.values[at]));
-  }
-  return result;
+  return int64_elements(datum(position, name), name, INT8OID);
+}
+
+bounded<instant> arguments::times(int position, const char* name) const {
+  return int64_elements(datum(position, name), name, TIMESTAMPTZOID);
 }
 
 bounded<std::int32_t> arguments::numbers32(int position, const char* name) const {

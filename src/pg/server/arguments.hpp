@@ -30,6 +30,7 @@ class arguments {
   bounded<std::optional<std::string_view>> maybe_texts(int position, const char* name) const;
   bounded<std::optional<Datum>> maybe_documents(int position, const char* name) const;  // jsonb
   bounded<std::int64_t> numbers(int position, const char* name) const;
+  bounded<instant> times(int position, const char* name) const;
   bounded<std::int32_t> numbers32(int position, const char* name) const;
   bounded<std::optional<interval_parts>> maybe_lengths(int position, const char* name) const;
 

@@ -21,6 +21,7 @@ enum class lock_space : std::uint16_t {
   sweep = 0x7174,
   numbers = 0x7175,
   drop_guard = 0x7178,
+  survey = 0x717c,
 };
 
 std::uint64_t lock_key(std::string_view a, std::string_view b) noexcept;

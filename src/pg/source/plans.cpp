@@ -125,7 +125,8 @@ bool find_policy(Node* node, void* found) {
 
 void free_plans(source_plans& slot) {
   for (SPIPlanPtr* plan : {&slot.first, &slot.next, &slot.first_whole, &slot.next_whole, &slot.by_key, &slot.by_keys,
-                           &slot.by_parts, &slot.by_id, &slot.alike}) {
+                           &slot.by_parts, &slot.by_id, &slot.alike, &slot.survey_workers[0], &slot.survey_workers[1],
+                           &slot.survey_jobs[0], &slot.survey_jobs[1]}) {
     if (*plan != nullptr) SPI_freeplan(*plan);
     *plan = nullptr;
   }
@@ -159,10 +160,6 @@ const char* further_columns(Oid relation, const char* wanted) {
       "(pg_catalog.to_jsonb(s.*) - '{id,run_id,status,created_at,lost_at}'::pg_catalog.text[])::pg_catalog.text";
   if (stored.len == 0) return psprintf("CASE WHEN %s THEN %s END", wanted, all);
   return psprintf("CASE WHEN %s AND %s <= %d THEN %s END", wanted, stored.data, stored_max, all);
-}
-
-SPIPlanPtr prepare_on_source(const char* sql, int count, Oid* types) {
-  return prepare_kept(psprintf("%s%s", on_source, sql), count, types);
 }
 
 // Pages are sorted on the other servers and compared here, or the other way round. So those servers are asked whether
@@ -228,11 +225,9 @@ void prepare(source_plans& slot, const source& which) {
                                    columns, whole ? further : nothing, relation, sound),
                           2, first_types);
     (whole ? slot.first_whole : slot.first) = first;
-    const char* const after = slot.is_far ? "s.lost_at >= $1 AND (s.lost_at > $1 OR s.id > CAST($2 AS %s))"
-                                          : "(s.lost_at, s.id) > ($1, CAST($2 AS %s))";
     SPIPlanPtr const next = prepare_on_source(
         psprintf("SELECT %s, %s FROM %s AS s WHERE %s AND ($4 OR (%s)) ORDER BY s.lost_at, s.id LIMIT $3", columns,
-                 whole ? further : nothing, relation, psprintf(after, type), sound),
+                 whole ? further : nothing, relation, after_place(slot), sound),
         4, next_types);
     (whole ? slot.next_whole : slot.next) = next;
   }
@@ -274,6 +269,16 @@ bool is_lower_uuid(std::string_view text) noexcept {
 }
 
 }  // namespace
+
+SPIPlanPtr prepare_on_source(const char* sql, int count, Oid* types) {
+  return prepare_kept(psprintf("%s%s", on_source, sql), count, types);
+}
+
+const char* after_place(const source_plans& plans) {
+  return psprintf(plans.is_far ? "s.lost_at >= $1 AND (s.lost_at > $1 OR s.id > CAST($2 AS %s))"
+                               : "(s.lost_at, s.id) > ($1, CAST($2 AS %s))",
+                  cast_name(plans.id_type));
+}
 
 void check_source_columns(Oid relation) {
   (void)key_type(relation, "id");

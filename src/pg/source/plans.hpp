@@ -25,6 +25,9 @@ struct source_plans {
   SPIPlanPtr alike;  // answers a row when the other servers sort texts as this one does; none where no text is sorted
   bool is_alike;     // they do
   SPIPlanPtr by_id;  // ($1 id, $2 unused, $3): as by_key, where the id has no index and lost_at is not known
+  // Prepared at first use (survey.cpp): from the start, and after a place.
+  SPIPlanPtr survey_workers[2];
+  SPIPlanPtr survey_jobs[2];
 };
 
 // Columns of every plan's result.
@@ -36,6 +39,11 @@ constexpr int equal_ids_max = 64;
 
 // REQUIRES: the source resolves; the current user is the owner. Raises 42703, 42804 for columns that do not fit.
 source_plans& plans_of(const source& which, const resolved_source& found);
+
+// For further plans on a source. REQUIRES: inside a leaf.
+SPIPlanPtr prepare_on_source(const char* sql, int count, Oid* types);
+// The condition that row s comes after the place ($1 lost_at, $2 id).
+const char* after_place(const source_plans& plans);
 
 // What attach checks of a relation's columns (42703, 42804).
 void check_source_columns(Oid relation);

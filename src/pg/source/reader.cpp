@@ -286,6 +286,16 @@ void source_reader::look_up(wanted_row* wanted, int count, sight seen) {
   for (int at = 0; at < count; ++at) wanted[at].listed = false;
 }
 
+void source_reader::look_up_bare(wanted_row* wanted, int count) {
+  bool const was_bare = std::exchange(bare_, true);
+  look_up(wanted, count);
+  bare_ = was_bare;
+}
+
+bool source_reader::read_with(void (*run)(source_plans&, void*), void* body) {
+  return as_owner([&](source_plans& plans) { run(plans, body); });
+}
+
 void source_reader::take_row(wanted_row& one, const row_columns& row) {
   // A collation may call other ids equal; a target is its bytes.
   if (!row.has(col_id) || row.text(col_id) != one.id || !is_sound(row)) return;

@@ -37,6 +37,8 @@ struct wanted_row {
 constexpr int page_rows_max = 256;
 using listed_rows = boost::container::static_vector<facts, page_rows_max>;
 
+struct source_plans;
+
 // Reads one source during one call; remembers that it went blind.
 class source_reader {
  public:
@@ -67,8 +69,17 @@ class source_reader {
 
   // Fills in what the source says now of each row, by key, in one subtransaction and in new statements.
   void look_up(wanted_row* rows_wanted, int count, sight seen = sight::fresh);
+  // The same without the further columns.
+  void look_up_bare(wanted_row* rows_wanted, int count);
+
+  // Runs `body(source_plans&)` under the protections of every other read. False when the source is blind.
+  template <class Body>
+  bool read_with(Body& body) {
+    return read_with([](source_plans& plans, void* erased) { (*static_cast<Body*>(erased))(plans); }, &body);
+  }
 
  private:
+  bool read_with(void (*run)(source_plans&, void*), void* body);
   // False when the source is blind (now, or already).
   template <class Body>
   bool as_owner(Body&& body);
