@@ -1,26 +1,11 @@
 #include "client/pg_claim_store.hpp"
 
+#include "client/base/claimed_rows.hpp"
 #include "client/base/values.hpp"
 
 namespace ql3 {
 
 namespace {
-
-// Operators between two types are named with their schema: anybody's in public would fit better.
-// Times as ISO 8601 in UTC whatever the session's settings are; the offset of UTC is added by
-// utc_text. An infinite time stays the word.
-constexpr char claim_statement[] =
-    "SELECT kind, id, run_id, status,"
-    " pg_catalog.to_jsonb(created_at AT TIME ZONE 'UTC') OPERATOR(pg_catalog.#>>) '{}',"
-    " pg_catalog.to_jsonb(lost_at AT TIME ZONE 'UTC') OPERATOR(pg_catalog.#>>) '{}',"
-    " owner, token::text, version,"
-    " pg_catalog.floor(EXTRACT(epoch FROM lease_left) OPERATOR(pg_catalog.*) 1000)::bigint,"
-    " failure_count, source::text,"
-    // As numbers, and cut: a source may say -infinity.
-    " pg_catalog.floor(1000 OPERATOR(pg_catalog.*) GREATEST(0, LEAST(1e9,"
-    "  EXTRACT(epoch FROM pg_catalog.clock_timestamp())::float8"
-    "  - EXTRACT(epoch FROM lost_at)::float8)))::bigint"
-    " FROM ql3.ql3_claim($1::text, $2::integer, $3::interval, $4::uuid, $5::text[])";
 
 constexpr char renew_statement[] =
     "SELECT ordinal, kind, id, result FROM ql3.ql3_renew_page($1::text, $2::uuid, $3::text[],"
@@ -91,25 +76,10 @@ std::vector<Meaning> page_words(const Result& result, std::span<const One> page,
 
 std::vector<ClaimedTarget> PgClaimStore::claim(const ClaimRequest& request, const ClaimToken& token,
                                                Clock::Length limit) {
-  const Parameter parameters[] = {
-      request.owner, std::to_string(request.page_size), interval_parameter(request.lease),
-      token.parameter(),
-      request.kinds.empty() ? Parameter() : Parameter(array_parameter(request.kinds))};
-  const Result result = connection_.query(claim_statement, parameters, limit);
-  std::vector<ClaimedTarget> page;
-  for (int row = 0; row < result.rows(); ++row) {
-    page.push_back({{std::string(result.text(row, 0)), std::string(result.text(row, 1)),
-                     result.optional_text(row, 2), result.optional_text(row, 3),
-                     utc_text(result.optional_text(row, 4)), utc_text(result.optional_text(row, 5)),
-                     result.optional_text(row, 11)},
-                    std::string(result.text(row, 6)),
-                    ClaimToken(std::string(result.text(row, 7))),
-                    result.integer(row, 8),
-                    Milliseconds(result.integer(row, 9)),
-                    static_cast<int>(result.integer(row, 10)),
-                    Milliseconds(result.integer(row, 12))});
-  }
-  return page;
+  const std::string statement =
+      select_claimed("ql3.ql3_claim($1::text, $2::integer, $3::interval, $4::uuid, $5::text[])");
+  return read_claimed(
+      connection_.query(statement.c_str(), claim_parameters(request, token), limit));
 }
 
 std::vector<Renewed> PgClaimStore::renew_page(const Holder& holder, std::span<const Held> held,

@@ -40,6 +40,8 @@ struct ProbeAnswer {
   // The host whose own supervisor alone can tell, or empty: it looks next, at once or, for what
   // runs, when it is time again.
   std::string host = {};
+  // The probe keeps watching this worker, so a job that stays unknown is not parked.
+  bool watched = false;
 };
 
 // No answer that counts: a crash, a timeout, garbage. unknown(provider_unavailable), with `reason`.

@@ -39,7 +39,10 @@ constexpr char supervise_codes[] =
 // like the idle one before; JSON has every pass.
 class Printer {
  public:
-  explicit Printer(const SuperviseOptions& options) : options_(options) { output_.open(); }
+  Printer(const SuperviseOptions& options, const ProbeChoice& probes)
+      : options_(options), surveys_(probes.custom.kinds().empty() && !options.until_converged) {
+    output_.open();
+  }
 
   void operator()(int cell, int pass, const PassReport& report) {
     const std::lock_guard lock(mutex_);
@@ -54,8 +57,11 @@ class Printer {
     }
     std::string text = pass_text(report);
     if (report.discovered == 0) {
-      if (text == last_[cell]) return;
-      last_[cell] = text;
+      // Jobs of live workers that come and go are no change of state.
+      const std::string state =
+          surveys_ ? fmt::format("{} {}", report.failed, report.stopped) : text;
+      if (state == last_[cell]) return;
+      last_[cell] = state;
     }
     print(fmt::format("cell {} pass {}: {}", cell, pass, text));
   }
@@ -76,6 +82,7 @@ class Printer {
   static constexpr int patience = 1000;  // ms
 
   const SuperviseOptions& options_;
+  const bool surveys_;
   Output output_{STDOUT_FILENO};
   long long lost_ = 0;
   std::mutex mutex_;
@@ -93,6 +100,9 @@ int run_cell(Cell& cell, const Shutdown& shutdown, const CellEvents& events) {
     }
     if (const std::string hint = hint_for(error); !hint.empty()) log::error("hint: {}", hint);
     return exit_code_of(error);
+  } catch (const std::invalid_argument& error) {
+    log::error("{}", error.what());
+    return usage;
   } catch (const std::exception& error) {
     log::error("{}", error.what());
     return not_converged;
@@ -148,12 +158,12 @@ int supervise(const SuperviseOptions& given) {
   SuperviseOptions options = given;
   if (!options.owner) options.owner = default_owner();
   if (options.dsns.empty()) options.dsns.emplace_back();
-  const std::shared_ptr<const ProbeRegistry> probes = make_probes(options);
+  const ProbeChoice probes = choose_probes(options);
 
   const ServiceManager manager;
   const SignalWatch signals("stopping: the probe in flight may finish, the rest is given back",
                             "stopping at once");
-  Printer printer(options);
+  Printer printer(options, probes);
   std::optional<Metrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics);
   std::deque<Pulse> pulses(options.dsns.size());
@@ -221,21 +231,7 @@ const Command supervise_command(
           ->allow_extra_args(false);
       app.add_option("--owner", options->owner,
                      "name of this replica; by default host, process and a random part");
-      app.add_option("--probe", options->probes, probe_forms() + "; once for each kind")
-          ->required()
-          ->allow_extra_args(false);
-      app.add_option("--probe-ca", options->probe_ca,
-                     "certificates (PEM file) that vouch for https and kubernetes probes, in place "
-                     "of the system's")
-          ->check(blank_fault);
-      app.add_option("--kubernetes-server", options->kubernetes_server,
-                     "API server of kubernetes probes; by default that of the cluster we run in")
-          ->check(blank_fault)
-          ->type_name("URL");
-      app.add_option("--kubernetes-token", options->kubernetes_token,
-                     "file with the token for it; by default that of our pod's service account")
-          ->check(blank_fault)
-          ->type_name("FILE");
+      add_probe_options(app, *options);
       app.add_option("--kind", options->kinds,
                      "judge only this kind; may be repeated. By default every kind with a probe")
           ->allow_extra_args(false);

@@ -54,19 +54,72 @@ bool may_pass(const StoreError& error) {
          error.code() != StoreCode::read_only;
 }
 
+std::vector<std::string> named_kinds(const SuperviseOptions& options, const ProbeChoice& probes) {
+  if (!options.kinds.empty()) return options.kinds;
+  std::vector<std::string> kinds = probes.custom.kinds();
+  for (const auto& [kind, probe] : probes.built_in) kinds.push_back(kind);
+  return kinds;
+}
+
+std::vector<std::string> preset_kinds(int number, Connection& connection) {
+  const Result rows =
+      connection.query("SELECT kind, names_workers FROM ql3.ql3_kinds() WHERE kind <> 'dispatch'",
+                       {}, first_look_limit);
+  std::vector<std::string> kinds;
+  for (int row = 0; row < rows.rows(); ++row) {
+    if (rows.boolean(row, 1)) {
+      kinds.emplace_back(rows.text(row, 0));
+    } else {
+      log::warn("cell {}: kind {} is not a preset and is not supervised without --probe", number,
+                rows.text(row, 0));
+    }
+  }
+  if (kinds.empty()) {
+    throw StoreError(StoreCode::invalid,
+                     "no preset is attached: run \"ql3 attach --preset NAME\", or specify --probe");
+  }
+  return kinds;
+}
+
 }  // namespace
 
 Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
-           std::shared_ptr<const ProbeRegistry> probes, Pulse& pulse)
+           const ProbeChoice& probes, Pulse& pulse)
     : number_(number),
       dsn_(dsn),
       options_(options),
+      probes_(probes),
       pulse_(pulse),
       claims_(connection(dsn)),
       renewal_(connection(dsn)),
       candidates_(connection(dsn)),
-      supervisor_(supervisor_options(options, pulse), {claims_, renewal_, candidates_},
-                  std::move(probes), listener(number)) {}
+      surveys_(connection(dsn)),
+      presence_(connection(dsn), *options.owner, listener(number)),
+      surveyor_({*options.owner, options.interval, options.recheck, probes.timeout, is_for_good(),
+                 options.dry_run},
+                surveys_, claims_, std::bind_front(&Presence::may_run, &presence_),
+                listener(number)) {
+  const std::vector<std::string> kinds = named_kinds(options, probes);
+  if (!kinds.empty()) assemble(kinds);
+}
+
+// A kind that gets no probe here is rejected by the supervisor.
+void Cell::assemble(const std::vector<std::string>& kinds) {
+  const auto registry = std::make_shared<ProbeRegistry>(probes_.custom);
+  for (const std::string& kind : kinds) {
+    const auto chosen = probes_.built_in.find(kind);
+    const auto built_in = chosen != probes_.built_in.end() ? chosen->second : probes_.automatic;
+    if (const ProbeRegistry::Entry* const custom = registry->find(kind)) {
+      duties_.push_back({kind, custom->probe->identity(), {}});
+    } else if (built_in) {
+      registry->add(kind, surveyor_.add(kind, built_in), probes_.timeout);
+      duties_.push_back({kind, built_in->identity(), built_in->place()});
+      log::info("cell {}: checking the workers of {} with {}", number_, kind, built_in->identity());
+    }
+  }
+  supervisor_.emplace(supervisor_options(options_, pulse_),
+                      Stores{surveyor_, renewal_, candidates_}, registry, listener(number_));
+}
 
 ConnectionOptions Cell::connection(const std::string& dsn) const {
   ConnectionOptions options;
@@ -87,7 +140,9 @@ void Cell::first_look() {
     log::error("cell {}: not ready: {}", number_, why);
     throw StoreError(StoreCode::not_ready, "the installation is not ready");
   }
-  candidates_.observe(1, supervisor_.kinds(), first_look_limit);
+  if (!supervisor_) assemble(preset_kinds(number_, connection));
+  candidates_.observe(1, supervisor_->kinds(), first_look_limit);
+  if (is_for_good()) presence_.start(duties_);
 }
 
 bool Cell::is_for_good() const {
@@ -131,19 +186,21 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
   if (!begin(shutdown, events)) return is_for_good() ? done : not_converged;
   std::optional<int> code;
   for (int pass = 0;;) {
-    supervisor_.run_passes(shutdown, [&](const PassReport& report) {
+    surveyor_.survey(shutdown.drain);
+    supervisor_->run_passes(shutdown, [&](const PassReport& report) {
       events.passed(number_, ++pass, report);
       if (report.error) warn(number_, *report.error);
       if (options_.once || options_.dry_run ||
           (options_.until_converged && (report.safe || pass >= options_.max_passes))) {
         code = ended(report);
       }
+      if (!code && report.discovered > 0) surveyor_.survey(shutdown.drain);
       return !code;
     });
     if (code) return *code;
     const Clock::Time next = boot_clock().now() + jittered(options_.interval);
     pulse_.beat(next);
-    if (!sleep_until(boot_clock(), next, shutdown.drain)) {
+    if (!surveyor_.wait(next, shutdown.drain)) {
       return is_for_good() ? done : not_converged;
     }
   }

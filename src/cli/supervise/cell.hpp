@@ -4,14 +4,20 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/supervise/options.hpp"
+#include "cli/supervise/probes.hpp"
 #include "cli/supervise/service_manager.hpp"
 #include "client/candidates.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/probe.hpp"
 #include "client/supervisor.hpp"
+#include "client/survey/pg_store.hpp"
+#include "client/survey/presence.hpp"
+#include "client/survey/surveyor.hpp"
 
 namespace ql3::cli {
 
@@ -26,9 +32,9 @@ struct CellEvents {
 class Cell {
  public:
   // `number` names it in output: a dsn may hold a password.
-  // `pulse` outlives the cell.
+  // `probes` and `pulse` outlive the cell.
   Cell(int number, const std::string& dsn, const SuperviseOptions& options,
-       std::shared_ptr<const ProbeRegistry> probes, Pulse& pulse);
+       const ProbeChoice& probes, Pulse& pulse);
 
   // Passes as the options say, until done or `shutdown`; the exit code. What is wrong at the start
   // is thrown: at once when there is no server that takes writes or the error is not retryable,
@@ -36,10 +42,11 @@ class Cell {
   // out, and reported as a failed pass 0.
   int run(const Shutdown& shutdown, const CellEvents& events);
 
-  std::size_t abandoned_probes() const { return supervisor_.abandoned_probes(); }
+  std::size_t abandoned_probes() const { return supervisor_ ? supervisor_->abandoned_probes() : 0; }
 
  private:
   ConnectionOptions connection(const std::string& dsn) const;
+  void assemble(const std::vector<std::string>& kinds);
   void first_look();
   bool is_for_good() const;
   // False when a stop came before it could begin.
@@ -49,11 +56,17 @@ class Cell {
   const int number_;
   const std::string dsn_;
   const SuperviseOptions& options_;
+  const ProbeChoice& probes_;
   Pulse& pulse_;
   PgClaimStore claims_;
   PgClaimStore renewal_;
   PgCandidateSource candidates_;
-  RecoverySupervisor supervisor_;
+  PgSurveyStore surveys_;
+  Presence presence_;
+  std::vector<Presence::Duty> duties_;
+  Surveyor surveyor_;
+  // Absent until the database has named its presets, if no option names a kind.
+  std::optional<RecoverySupervisor> supervisor_;
 };
 
 }  // namespace ql3::cli

@@ -49,6 +49,7 @@ Decision decide(const ProbeAnswer& answer, int failure_count) {
       break;
     case Verdict::unknown:
       decision.note = unknown_note(answer);
+      if (answer.watched) break;
       if ((answer.why == Why::conflicting_evidence && failure_count >= conflicting_retries) ||
           (answer.why == Why::identity_unverifiable && failure_count >= unverifiable_retries)) {
         decision.how = disposition::manual;

@@ -38,6 +38,7 @@ Pass::Pass(const PassTools& tools, const Shutdown& shutdown, Page page, Clock::T
       held_(page_, options_.owner, signal_),
       progress_(page_.targets.size(), Progress::waiting),
       reports_(page_.targets.size()),
+      unchanged_(page_.targets.size(), false),
       commit_at_(clock_.now() + commit_every) {
   for (std::size_t at = 0; at < reports_.size(); ++at) {
     reports_[at].kind = page_.targets[at].target.kind;
@@ -217,6 +218,8 @@ void Pass::decide_about(std::size_t at, const ProbeAnswer& answer) {
       if (claimed.failure_count == 0) decision.delay = Milliseconds::zero();
     }
   }
+  unchanged_[at] =
+      answer.watched && answer.verdict == Verdict::unknown && claimed.failure_count > 0;
   decided(at, to_text(answer.verdict), std::move(decision));
 }
 
@@ -298,7 +301,8 @@ void Pass::end(std::size_t at, TargetEnd how, std::string note, bool listed) {
   if (options_.on_step) options_.on_step();
   const bool bad = how == TargetEnd::failed || how == TargetEnd::fenced;
   const bool lives = how == TargetEnd::retry && report.verdict == to_text(Verdict::running);
-  tell(tools_.listener, bad ? Level::warning : Level::info,
+  const Level usual = how == TargetEnd::retry && unchanged_[at] ? Level::debug : Level::info;
+  tell(tools_.listener, bad ? Level::warning : usual,
        fmt::format("{} {}: {}{}{}{}", report.kind, report.id, report.verdict,
                    report.verdict.empty() ? "" : " -> ", lives ? "left alone" : to_text(how),
                    report.note.empty() ? "" : " (" + report.note + ")"));

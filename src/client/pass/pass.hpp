@@ -94,6 +94,7 @@ class Pass {
   HeldPage held_;
   std::vector<Progress> progress_;
   std::vector<TargetReport> reports_;
+  std::vector<bool> unchanged_;  // still unknown, which is not worth another log line
   std::vector<Judged> judged_;
   Clock::Time commit_at_;
   std::optional<StoreError> error_;

@@ -1,0 +1,20 @@
+// What ql3_claim and ql3_claim_jobs have in common: their first parameters and their rows.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/claims.hpp"
+#include "client/connection.hpp"
+
+namespace ql3 {
+
+// $1 to $5: owner, batch size, lease, token and kinds.
+std::vector<Parameter> claim_parameters(const ClaimRequest& request, const ClaimToken& token);
+
+// A statement that selects from `call` the columns that read_claimed() expects.
+std::string select_claimed(std::string_view call);
+std::vector<ClaimedTarget> read_claimed(const Result& result);
+
+}  // namespace ql3

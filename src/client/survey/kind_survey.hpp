@@ -1,0 +1,77 @@
+// The survey of one kind: check each worker once, and find the jobs that need a claim.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/events.hpp"
+#include "client/survey/store.hpp"
+
+namespace ql3 {
+
+// Thread rule: one thread at a time.
+class KindSurvey {
+ public:
+  using Check = std::function<std::vector<ProbeAnswer>(std::span<const Worker>)>;
+
+  // Bounds memory. The next survey finds the rest.
+  static constexpr std::size_t candidates_max = 10'000;
+
+  struct Candidates {
+    // The worker looks dead, or is alive again after it was unverifiable.
+    std::deque<SurveyedJob> urgent;
+    std::deque<SurveyedJob> unverified;
+  };
+
+  // `recheck` is the longest time between two reads of the jobs of a worker that is not alive,
+  // and how long a job may be unverifiable before it is claimed to record that in its history.
+  KindSurvey(std::string kind, SurveyStore& store, Milliseconds recheck, Tell listener);
+
+  // Throws what the store or `check` throws.
+  Candidates run(const Check& check, Clock::Time now);
+
+  // For ql3.workers.
+  WorkerResults results(Clock::Time now) const;
+
+ private:
+  struct Tracked {
+    Workload load;
+    std::vector<std::size_t> batches;  // of the latest survey; empty if it had no job then
+    Clock::Time last_seen;
+    // The states of its oldest and its newest job. They differ when a name was reused.
+    std::pair<WorkerState, WorkerState> ends{WorkerState::alive, WorkerState::alive};
+    Clock::Time ends_since;
+    WorkerResult result;
+    bool logged_unknown = false;
+    Clock::Time oldest_job_since;
+    // Its newest job at the previous listing. Newer ones may be short, and are not worth a claim.
+    StartTime listed_before;
+    // Some of its jobs may be waiting for a retry because they were unverifiable.
+    bool was_doubted = false;
+    Clock::Time next_listing;
+    Clock::Length listing_pause{};
+  };
+  // Where the live jobs of one worker lie in time, and what is known of the others.
+  class Mixture;
+
+  std::vector<SurveyPosition> read_workers(Clock::Time now);
+  void check_workers(const Check& check, Clock::Time now);
+  bool needs_listing(const Tracked& worker, Clock::Time now) const;
+  Candidates list_jobs(const std::vector<SurveyPosition>& positions, const Check& check,
+                       Clock::Time now);
+  bool is_past_patience(const Tracked& worker, Clock::Time now) const;
+  void sort_jobs(const std::string& identity, std::vector<SurveyedJob>& jobs, const Check& check,
+                 Clock::Time now, Candidates& found, Mixture& mixture) const;
+  void log_changes();
+
+  const std::string kind_;
+  SurveyStore& store_;
+  const Milliseconds recheck_;
+  const Tell listener_;
+  std::map<std::string, Tracked> workers_;
+};
+
+}  // namespace ql3

@@ -1,0 +1,36 @@
+// The survey calls of a database that has the extension.
+#pragma once
+
+#include <mutex>
+
+#include "client/connection.hpp"
+#include "client/survey/store.hpp"
+
+namespace ql3 {
+
+class PgSurveyStore : public SurveyStore {
+ public:
+  explicit PgSurveyStore(ConnectionOptions options) : connection_(std::move(options)) {}
+
+  DatabaseTime read_clock() override;
+  SurveyBatch read_workers(const std::string& kind, const SurveyPosition& from) override;
+  JobsByWorker read_jobs(const std::string& kind, const SurveyPosition& from,
+                         std::span<const std::string> workers) override;
+  std::vector<ClaimedTarget> claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
+                                        const ClaimToken& token, Clock::Length limit) override;
+  bool report(const std::string& owner, const std::string& kind, std::chrono::seconds valid_for,
+              const WorkerResults& results) override;
+  SightingsByName read_sightings(const std::string& kind,
+                                 std::span<const std::string> names) override;
+  void record_sightings(const std::string& kind, const SightingsByName& sightings,
+                        std::span<const std::string> used_names) override;
+
+ private:
+  Result query(const std::string& statement, const std::vector<Parameter>& parameters,
+               Clock::Length limit = std::chrono::seconds(10));
+
+  std::mutex mutex_;
+  Connection connection_;
+};
+
+}  // namespace ql3

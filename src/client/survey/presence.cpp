@@ -1,0 +1,98 @@
+#include "client/survey/presence.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "client/base/text.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3 {
+
+namespace {
+
+constexpr Clock::Length presence_period = std::chrono::seconds(5);
+constexpr Clock::Length presence_call_limit = std::chrono::seconds(2);
+constexpr Clock::Length presence_gap_max = std::chrono::seconds(8);
+// After an outage that hit all supervisors, the others get this long to return.
+constexpr Clock::Length presence_steady_min = std::chrono::seconds(15);
+
+// ql3_heartbeat finds the session of a paused supervisor by this name.
+ConnectionOptions named_after(ConnectionOptions options, const std::string& owner) {
+  constexpr std::size_t tail = 24;
+  options.application_name =
+      "ql3 heartbeat " + owner.substr(owner.size() - std::min(owner.size(), tail));
+  return options;
+}
+
+}  // namespace
+
+Presence::Presence(ConnectionOptions connection, std::string owner, Tell listener)
+    : owner_(std::move(owner)),
+      listener_(std::move(listener)),
+      connection_(named_after(std::move(connection), owner_)) {}
+
+Presence::~Presence() {
+  thread_.reset();
+  if (steady_since_) beat(true);
+}
+
+void Presence::start(std::vector<Duty> duties) {
+  duties_ = std::move(duties);
+  // Others take the absence of a heartbeat from a place as evidence, so there the first one must
+  // be stored before any work begins.
+  const bool has_place = std::any_of(duties_.begin(), duties_.end(),
+                                     [](const Duty& duty) { return !duty.place.empty(); });
+  if (has_place) send(false);
+  const Clock::Time begun = BootClock::now() - (has_place ? Clock::Length() : presence_period);
+  thread_.emplace(boot_clock(), begun, presence_period,
+                  [this](Clock::Time) { return beat(false); });
+}
+
+void Presence::send(bool stopped) {
+  const Clock::Time sent = BootClock::now();
+  std::map<std::string, std::set<std::string>> places;
+  for (const Duty& duty : duties_) {
+    const Parameter parameters[] = {owner_, duty.kind, ascii_text(duty.probe),
+                                    duty.place.empty() ? Parameter() : duty.place,
+                                    stopped ? "true" : "false"};
+    const Result rows = connection_.query(
+        "SELECT place"
+        " FROM ql3.ql3_heartbeat($1::text, $2::text, $3::text, $4::text, $5::boolean)",
+        parameters, presence_call_limit);
+    for (int row = 0; row < rows.rows(); ++row) places[duty.kind].emplace(rows.text(row, 0));
+  }
+  const std::lock_guard lock(mutex_);
+  if (!steady_since_ || sent - last_beat_ > presence_gap_max) steady_since_ = sent;
+  last_beat_ = sent;
+  places_ = std::move(places);
+}
+
+Heartbeat::Went Presence::beat(bool stopped) noexcept {
+  try {
+    send(stopped);
+    warned_ = false;
+    return Heartbeat::Went::well;
+  } catch (const std::exception& error) {
+    // The passes report an outage themselves.
+    const auto* const store = dynamic_cast<const StoreError*>(&error);
+    if ((store == nullptr || !store->retryable()) && !std::exchange(warned_, true)) {
+      tell(listener_, Level::warning,
+           fmt::format("could not record the heartbeat: {}", error.what()));
+    }
+    const std::lock_guard lock(mutex_);
+    steady_since_.reset();
+    return Heartbeat::Went::badly;
+  }
+}
+
+bool Presence::may_run(const std::string& kind, const std::string& place) const {
+  const std::lock_guard lock(mutex_);
+  const bool steady = steady_since_ && last_beat_ - *steady_since_ >= presence_steady_min &&
+                      BootClock::now() - last_beat_ <= presence_gap_max;
+  const auto known = places_.find(kind);
+  return !steady || known == places_.end() || known->second.contains(place);
+}
+
+}  // namespace ql3

@@ -1,0 +1,56 @@
+// A supervisor's heartbeat, and what it learns from it about the other supervisors.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/base/heartbeat.hpp"
+#include "client/connection.hpp"
+#include "client/events.hpp"
+
+namespace ql3 {
+
+// It has a thread and a connection of its own, so that a slow probe does not look like a dead
+// supervisor.
+class Presence {
+ public:
+  struct Duty {
+    std::string kind;
+    std::string probe;
+    std::string place;  // empty if the probe does not depend on one
+  };
+
+  Presence(ConnectionOptions connection, std::string owner, Tell listener);
+  // Records a clean stop, if the database is reachable.
+  ~Presence();
+
+  // May throw StoreError, and may then be called again.
+  void start(std::vector<Duty> duties);
+
+  // True unless the place is known to have no supervisor. Thread rule: any thread.
+  bool may_run(const std::string& kind, const std::string& place) const;
+
+ private:
+  void send(bool stopped);
+  Heartbeat::Went beat(bool stopped) noexcept;
+
+  const std::string owner_;
+  const Tell listener_;
+  Connection connection_;
+  std::vector<Duty> duties_;
+  bool warned_ = false;
+
+  mutable std::mutex mutex_;
+  std::map<std::string, std::set<std::string>> places_;
+  // The first and the latest of an unbroken series of heartbeats.
+  std::optional<Clock::Time> steady_since_;
+  Clock::Time last_beat_;
+
+  std::optional<Heartbeat> thread_;
+};
+
+}  // namespace ql3

@@ -1,0 +1,246 @@
+#include "client/survey/surveyor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "client/store_error.hpp"
+
+namespace ql3 {
+
+namespace {
+
+// How often results are reported and sightings are read again while nothing changes.
+constexpr Clock::Length survey_sync_period = std::chrono::seconds(5);
+// Events bring a survey forward, but a stream of them must not keep the database busy.
+constexpr Clock::Length survey_spacing_min = std::chrono::milliseconds(50);
+constexpr int survey_spacing_factor = 4;
+// After so many failures in a row, the kind's jobs are claimed one batch after another instead.
+constexpr int survey_failures_max = 5;
+constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
+
+}  // namespace
+
+struct Surveyor::Watched {
+  Watched(Surveyor& owner, const std::string& kind, std::shared_ptr<WorkerProbe> worker_probe)
+      : name(kind),
+        probe(std::move(worker_probe)),
+        memory(kind, owner.store_, owner.presence_, owner.clock_),
+        survey(kind, owner.store_, owner.options_.recheck,
+               owner.options_.continuous ? owner.listener_ : Tell()) {}
+
+  const std::string name;
+  const std::shared_ptr<WorkerProbe> probe;
+  StoredMemory memory;
+  KindSurvey survey;
+  KindSurvey::Candidates candidates;
+  int failures = 0;
+  Clock::Time next_reload;
+  Clock::Time next_report;
+  WorkerResults reported;
+  std::shared_ptr<void> subscription;
+};
+
+class Surveyor::ConfirmingProbe final : public Probe {
+ public:
+  ConfirmingProbe(Surveyor& surveyor, Watched& kind) : surveyor_(surveyor), kind_(kind) {}
+
+  std::string identity() const override { return kind_.probe->identity(); }
+
+  ProbeAnswer judge(const Target& target, const ProbeCall& call) override {
+    return confirm({&target, 1}, call.stop, call.timeout).at(0);
+  }
+
+  bool judge_page(std::span<const Target> page, const PageCall& call) override {
+    std::vector<ProbeAnswer> answers = confirm(page, call.stop, call.timeout);
+    for (std::size_t at = 0; at < page.size(); ++at) call.answer(at, std::move(answers.at(at)));
+    return true;
+  }
+
+ private:
+  std::vector<ProbeAnswer> confirm(std::span<const Target> page, std::stop_token stop,
+                                   Clock::Length timeout) {
+    std::vector<Worker> workers;
+    for (const Target& target : page) workers.push_back(worker_of(target));
+    std::vector<ProbeAnswer> answers = kind_.probe->check(
+        workers, {kind_.memory, surveyor_.database_time(), true, std::move(stop), timeout});
+    for (ProbeAnswer& answer : answers) answer.watched = true;
+    return answers;
+  }
+
+  Surveyor& surveyor_;
+  Watched& kind_;
+};
+
+Surveyor::Surveyor(SurveyOptions options, SurveyStore& store, ClaimStore& claims,
+                   PresenceQuery presence, Tell listener, Clock& clock)
+    : options_(std::move(options)),
+      store_(store),
+      claims_(claims),
+      presence_(std::move(presence)),
+      listener_(std::move(listener)),
+      clock_(clock) {}
+
+Surveyor::~Surveyor() = default;
+
+std::shared_ptr<Probe> Surveyor::add(const std::string& kind, std::shared_ptr<WorkerProbe> probe) {
+  Watched& watched = kinds_.emplace_back(*this, kind, std::move(probe));
+  if (options_.continuous) {
+    watched.subscription = watched.probe->subscribe([this] {
+      const std::lock_guard lock(mutex_);
+      woken_ = true;
+      changed_.notify_all();
+    });
+  }
+  return std::make_shared<ConfirmingProbe>(*this, watched);
+}
+
+DatabaseTime Surveyor::database_time() {
+  std::unique_lock lock(mutex_);
+  if (time_ && clock_.now().time_since_epoch() - time_->boot < database_time_age_max) return *time_;
+  lock.unlock();
+  const DatabaseTime read = store_.read_clock();
+  lock.lock();
+  time_ = read;
+  return read;
+}
+
+bool Surveyor::has_candidates() const {
+  return std::any_of(kinds_.begin(), kinds_.end(), [](const Watched& kind) {
+    return !kind.candidates.urgent.empty() || !kind.candidates.unverified.empty();
+  });
+}
+
+void Surveyor::survey(std::stop_token stop) {
+  const Clock::Time started = clock_.now();
+  const bool urgent = std::any_of(kinds_.begin(), kinds_.end(), [](const Watched& kind) {
+    return !kind.candidates.urgent.empty();
+  });
+  if (urgent && started - surveyed_ < survey_sync_period) return;
+  {
+    const std::lock_guard lock(mutex_);
+    // Passes follow each other without a pause while there is a backlog of any kind.
+    const bool due = woken_ || waited_ || started - surveyed_ >= options_.interval || truncated_;
+    if (!due) return;
+    woken_ = waited_ = truncated_ = false;
+  }
+  for (Watched& kind : kinds_) {
+    if (stop.stop_requested()) return;
+    try {
+      survey_kind(kind, stop);
+    } catch (const std::exception& error) {
+      // The claim that follows reports an outage, and waits for its end.
+      const auto* const store = dynamic_cast<const StoreError*>(&error);
+      if (store != nullptr && store->retryable() && store->sqlstate().empty()) break;
+      note_failure(kind, error);
+    }
+  }
+  surveyed_ = clock_.now();
+  survey_length_ = surveyed_ - started;
+}
+
+void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
+  kind.candidates = kind.survey.run(
+      [&](std::span<const Worker> workers) {
+        return kind.probe->check(
+            workers, {kind.memory, database_time(), false, stop, options_.probe_timeout});
+      },
+      clock_.now());
+  if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
+  // Another supervisor may have seen a worker alive that looks dead from here.
+  if (!kind.candidates.urgent.empty() || clock_.now() >= kind.next_reload) {
+    KindSurvey::Candidates found = std::exchange(kind.candidates, {});
+    kind.memory.reload();
+    kind.candidates = std::move(found);
+    kind.next_reload = clock_.now() + survey_sync_period;
+  }
+  if (!options_.dry_run) kind.memory.flush();
+  if (options_.continuous) report(kind);
+  if (std::exchange(kind.failures, 0) >= survey_failures_max) {
+    tell(listener_, Level::info, fmt::format("the survey of kind {} works again", kind.name));
+  }
+}
+
+void Surveyor::report(Watched& kind) {
+  WorkerResults results = kind.survey.results(clock_.now());
+  if (results == kind.reported && clock_.now() < kind.next_report) return;
+  const auto valid_for =
+      std::chrono::ceil<std::chrono::seconds>(4 * survey_sync_period + 2 * options_.interval);
+  if (!store_.report(options_.owner, kind.name, valid_for, results)) return;
+  kind.reported = std::move(results);
+  kind.next_report = clock_.now() + survey_sync_period;
+}
+
+void Surveyor::note_failure(Watched& kind, const std::exception& error) {
+  if (kind.failures == survey_failures_max || ++kind.failures < survey_failures_max) return;
+  const auto* const store = dynamic_cast<const StoreError*>(&error);
+  const bool has_message = store != nullptr && !store->server().message.empty();
+  tell(listener_, Level::warning,
+       fmt::format("could not survey kind {}, so each of its jobs is claimed in turn: {}",
+                   kind.name, has_message ? store->server().message : error.what()));
+}
+
+bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
+  // A batch is short when another supervisor took some of its jobs; the next one may be free.
+  if (std::exchange(claimed_, false) && has_candidates()) return !stop.stop_requested();
+  const Clock::Time earliest =
+      surveyed_ + std::max(survey_spacing_min, survey_spacing_factor * survey_length_);
+  const std::stop_callback on_stop(stop, [this] {
+    const std::lock_guard lock(mutex_);
+    changed_.notify_all();
+  });
+  std::unique_lock lock(mutex_);
+  waited_ = true;
+  while (!stop.stop_requested()) {
+    const Clock::Time end = woken_ ? std::min(until, earliest) : until;
+    if (clock_.now() >= end) return true;
+    clock_.wait(lock, changed_, end);
+  }
+  return false;
+}
+
+NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {
+  NamedJobs jobs;
+  for (const Watched& kind : kinds_) {
+    if (options_.continuous && kind.failures < survey_failures_max) {
+      jobs.surveyed_kinds.push_back(kind.name);
+    }
+  }
+  // Kinds with custom probes keep half of the batch.
+  auto room = static_cast<std::size_t>(request.page_size);
+  if (request.kinds.size() > kinds_.size()) room = (room + 1) / 2;
+  const auto take_in_turn = [&](std::deque<SurveyedJob> KindSurvey::Candidates::*which) {
+    for (bool more = true; more;) {
+      more = false;
+      for (Watched& kind : kinds_) {
+        std::deque<SurveyedJob>& queue = kind.candidates.*which;
+        if (queue.empty() || jobs.ids.size() == room) continue;
+        jobs.kinds.push_back(kind.name);
+        jobs.ids.push_back(std::move(queue.front().id));
+        jobs.lost_ats.push_back(std::move(queue.front().lost_at));
+        queue.pop_front();
+        more = true;
+      }
+    }
+  };
+  take_in_turn(&KindSurvey::Candidates::urgent);
+  jobs.urgent = jobs.ids.size();
+  take_in_turn(&KindSurvey::Candidates::unverified);
+  return jobs;
+}
+
+std::vector<ClaimedTarget> Surveyor::claim(const ClaimRequest& request, const ClaimToken& token,
+                                           Clock::Length limit) {
+  if (kinds_.empty()) return claims_.claim(request, token, limit);
+  if (last_token_ != token) {
+    last_jobs_ = take_candidates(request);
+    last_token_ = token;
+  }
+  claimed_ = false;
+  std::vector<ClaimedTarget> claimed = store_.claim_jobs(request, last_jobs_, token, limit);
+  claimed_ = true;
+  return claimed;
+}
+
+}  // namespace ql3

@@ -1,0 +1,99 @@
+// Connects surveys to a RecoverySupervisor. The supervisor claims through this store, which names
+// the jobs that the last survey found, and asks the probes again under that claim. A survey by
+// itself never decides anything.
+#pragma once
+
+#include <condition_variable>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "client/survey/kind_survey.hpp"
+#include "client/survey/stored_memory.hpp"
+
+namespace ql3 {
+
+struct SurveyOptions {
+  std::string owner;
+  Milliseconds interval;
+  Milliseconds recheck;
+  Milliseconds probe_timeout;
+  // False for a run that ends by itself. That claims and reports every job, dead workers' first.
+  bool continuous = true;
+  bool dry_run = false;
+};
+
+// Thread rule: the thread of the passes.
+class Surveyor final : public ClaimStore {
+ public:
+  // Every call but claim() is passed on to `claims`.
+  Surveyor(SurveyOptions options, SurveyStore& store, ClaimStore& claims, PresenceQuery presence,
+           Tell listener, Clock& clock = boot_clock());
+  ~Surveyor() override;
+
+  // Surveys the kind from now on. Returns the probe that the supervisor uses under a claim.
+  std::shared_ptr<Probe> add(const std::string& kind, std::shared_ptr<WorkerProbe> probe);
+
+  // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
+  void survey(std::stop_token stop);
+
+  // Waits until `until`, or until there is reason for an earlier pass. False after `stop`.
+  bool wait(Clock::Time until, std::stop_token stop);
+
+  std::vector<ClaimedTarget> claim(const ClaimRequest& request, const ClaimToken& token,
+                                   Clock::Length limit) override;
+  std::vector<Renewed> renew_page(const Holder& holder, std::span<const Held> held,
+                                  Milliseconds lease, Clock::Length limit) override {
+    return claims_.renew_page(holder, held, lease, limit);
+  }
+  std::vector<Settled> settle_page(const Holder& holder, std::span<const Settlement> settlements,
+                                   Clock::Length limit) override {
+    return claims_.settle_page(holder, settlements, limit);
+  }
+  std::vector<Concluded> conclude_page(const Holder& holder,
+                                       std::span<const Conclusion> conclusions,
+                                       Clock::Length limit) override {
+    return claims_.conclude_page(holder, conclusions, limit);
+  }
+  std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,
+                                   Clock::Length limit) override {
+    return claims_.give_back(holder, held, limit);
+  }
+
+ private:
+  struct Watched;
+  class ConfirmingProbe;
+
+  void survey_kind(Watched& kind, std::stop_token stop);
+  void report(Watched& kind);
+  void note_failure(Watched& kind, const std::exception& error);
+  bool has_candidates() const;
+  NamedJobs take_candidates(const ClaimRequest& request);
+  DatabaseTime database_time();
+
+  const SurveyOptions options_;
+  SurveyStore& store_;
+  ClaimStore& claims_;
+  const PresenceQuery presence_;
+  const Tell listener_;
+  Clock& clock_;
+
+  std::mutex mutex_;  // guards the next two, which probe threads use too
+  bool woken_ = false;
+  std::optional<DatabaseTime> time_;
+  std::condition_variable changed_;
+
+  bool waited_ = true;
+  bool truncated_ = false;  // the last survey may have left out jobs of dead workers
+  Clock::Time surveyed_;
+  Clock::Length survey_length_{};
+  // A claim that is repeated after a lost reply names the same jobs.
+  std::optional<ClaimToken> last_token_;
+  NamedJobs last_jobs_;
+  bool claimed_ = false;
+  std::list<Watched> kinds_;
+};
+
+}  // namespace ql3
