@@ -53,6 +53,9 @@ SELECT ql3_park('theirs', 'their 4', 0, 'their reason');
 SELECT verdict FROM ql3_dispatch_claim('their request', 'item', 'act', '{"their": "secret"}', 'their-writer', tok(2));
 SELECT ql3_halt_dispatch('their reason') AS halt \gset
 SELECT attempt FROM ql3_dispatch_observe('their request', 'item') \gset
+SELECT count(*) FROM ql3_heartbeat('their-judge', 'theirs', 'their probe');
+SELECT ql3_report_workers('their-judge', 'theirs', 60, '{their worker}', '{alive}', '{their reason}', '{NULL}', '{NULL}');
+SELECT code_as('regress_ql3_ours', 'SELECT string_agg(kind, '' '') FROM ql3.ql3_kinds()');
 
 -- Every function, called about what is theirs. `open` says why it answers everybody.
 CREATE TABLE calls (name text PRIMARY KEY, q text, open text);
@@ -70,6 +73,10 @@ INSERT INTO calls (name, q) VALUES
   ('ql3_release_page', $$'{theirs}', '{their 2}', '{1}', 'r'$$), ('ql3_pause', $$'theirs', 'r'$$),
   ('ql3_resume', $$'theirs', 'r'$$), ('ql3_import', $$'theirs', '{their 5}', '{manual}', '{0}', 'r'$$),
   ('ql3_attach_source', $$'theirs', 't_kinds.their_lost'$$), ('ql3_detach_source', $$'theirs'$$),
+  ('ql3_survey', $$'theirs'$$), ('ql3_survey_jobs', $$'theirs'$$), ('ql3_heartbeat', $$'a', 'theirs', 'probe'$$),
+  ('ql3_claim_jobs', $$'a', 1, '30 s', NULL, '{theirs}', '{theirs}', '{theirs}', '{their 5}', '{epoch}'$$),
+  ('ql3_report_workers', $$'a', 'theirs', 60, '{}', '{}', '{}', '{}', '{}'$$),
+  ('ql3_sightings', $$'theirs', '{name}'$$), ('ql3_record_sightings', $$'theirs', '{name}', '{place}', '{facts}'$$),
   ('ql3_forget', $$'their request', 'r'$$),
   ('ql3_dispatch_claim', $$'their request', 'another', 'act', '{}', 'w', t_kinds.tok(3)$$),
   ('ql3_dispatch_extend', :'item' || $$, '1 min'$$), ('ql3_dispatch_settle', :'item' || $$, 'succeeded'$$),
@@ -80,6 +87,7 @@ INSERT INTO calls (name, q) VALUES
 INSERT INTO calls (name, open) VALUES
   ('ql3_dispatch_permit', 'below: it must be a statement of its own'), ('ql3_prune', 'below: for the kinds that the caller has'),
   ('ql3_ready', 'below: the sources that the caller has'), ('ql3_verify', 'below: the kinds that the caller has'),
+  ('ql3_kinds', 'above: the kinds that the caller has'),
   ('may_see', 'the caller''s own rights'), ('ql3_live_lineage', 'names the server, no row'), ('ql3_horizon', 'names sessions, no row'),
   ('ql3_grant', 'owner only'), ('ql3_revoke', 'owner only'), ('ql3_catalog_form', 'owner only'), ('broken_promises', 'owner only'), ('profile_rights', 'owner only'),
   ('role_called', 'owner only'), ('keep_to_owner', 'owner only'), ('permit_support', 'for the planner'), ('ql3_refuse_change', 'a trigger'),

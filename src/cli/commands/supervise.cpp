@@ -156,7 +156,13 @@ class Ends {
 
 int supervise(const SuperviseOptions& given) {
   SuperviseOptions options = given;
-  if (!options.owner) options.owner = default_owner();
+  options.instance = default_owner();
+  if (options.owner) {
+    const std::string suffix = options.instance.substr(options.instance.rfind(':'));
+    options.instance = options.owner->substr(0, owner_max - suffix.size()) + suffix;
+  } else {
+    options.owner = options.instance;
+  }
   if (options.dsns.empty()) options.dsns.emplace_back();
   const ProbeChoice probes = choose_probes(options);
 

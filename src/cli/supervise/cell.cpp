@@ -94,8 +94,8 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
       renewal_(connection(dsn)),
       candidates_(connection(dsn)),
       surveys_(connection(dsn)),
-      presence_(connection(dsn), *options.owner, listener(number)),
-      surveyor_({*options.owner, options.interval, options.recheck, probes.timeout, is_for_good(),
+      presence_(connection(dsn), options.instance, listener(number)),
+      surveyor_({options.instance, options.interval, options.recheck, probes.timeout, is_for_good(),
                  options.dry_run},
                 surveys_, claims_, std::bind_front(&Presence::may_run, &presence_),
                 listener(number)) {
@@ -142,7 +142,7 @@ void Cell::first_look() {
   }
   if (!supervisor_) assemble(preset_kinds(number_, connection));
   candidates_.observe(1, supervisor_->kinds(), first_look_limit);
-  if (is_for_good()) presence_.start(duties_);
+  if (!options_.dry_run) presence_.start(duties_, is_for_good());
 }
 
 bool Cell::is_for_good() const {

@@ -12,6 +12,8 @@ namespace ql3::cli {
 struct SuperviseOptions {
   std::vector<std::string> dsns;
   std::optional<std::string> owner;
+  // The name in ql3.supervisors. Unlike --owner, no other process has it.
+  std::string instance;
   std::vector<std::string> kinds;
   std::vector<std::string> probes;
   std::string probe_ca;

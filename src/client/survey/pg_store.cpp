@@ -92,7 +92,7 @@ std::vector<ClaimedTarget> PgSurveyStore::claim_jobs(const ClaimRequest& request
                                                      Clock::Length limit) {
   std::vector<Parameter> parameters = claim_parameters(request, token);
   for (const auto* const array : {&jobs.surveyed_kinds, &jobs.kinds, &jobs.ids, &jobs.lost_ats}) {
-    parameters.emplace_back(array_parameter(*array));
+    parameters.push_back(array->empty() ? Parameter() : array_parameter(*array));
   }
   parameters.emplace_back(std::to_string(jobs.urgent));
   return read_claimed(

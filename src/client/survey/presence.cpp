@@ -38,19 +38,22 @@ Presence::~Presence() {
   if (steady_since_) beat(true);
 }
 
-void Presence::start(std::vector<Duty> duties) {
+void Presence::start(std::vector<Duty> duties, bool continuous) {
+  continuous_ = continuous;
   duties_ = std::move(duties);
   // Others take the absence of a heartbeat from a place as evidence, so there the first one must
   // be stored before any work begins.
   const bool has_place = std::any_of(duties_.begin(), duties_.end(),
                                      [](const Duty& duty) { return !duty.place.empty(); });
   if (has_place) send(false);
+  if (!continuous) return;
   const Clock::Time begun = BootClock::now() - (has_place ? Clock::Length() : presence_period);
   thread_.emplace(boot_clock(), begun, presence_period,
                   [this](Clock::Time) { return beat(false); });
 }
 
 void Presence::send(bool stopped) {
+  const std::lock_guard sending(connection_mutex_);
   const Clock::Time sent = BootClock::now();
   std::map<std::string, std::set<std::string>> places;
   for (const Duty& duty : duties_) {
@@ -87,12 +90,21 @@ Heartbeat::Went Presence::beat(bool stopped) noexcept {
   }
 }
 
-bool Presence::may_run(const std::string& kind, const std::string& place) const {
-  const std::lock_guard lock(mutex_);
-  const bool steady = steady_since_ && last_beat_ - *steady_since_ >= presence_steady_min &&
-                      BootClock::now() - last_beat_ <= presence_gap_max;
-  const auto known = places_.find(kind);
-  return !steady || known == places_.end() || known->second.contains(place);
+bool Presence::may_run(const std::string& kind, const std::string& place) {
+  std::unique_lock lock(mutex_);
+  const Clock::Time now = BootClock::now();
+  // Its supervisor may have started since our last heartbeat, so only a later one counts.
+  const Clock::Time known_since = known_since_.try_emplace(place, now).first->second;
+  if (!continuous_ && (last_beat_ < known_since || now - last_beat_ > presence_period)) {
+    lock.unlock();
+    send(false);
+    lock.lock();
+  }
+  if (!steady_since_ || last_beat_ < known_since || now - last_beat_ > presence_gap_max)
+    return true;
+  if (continuous_ && last_beat_ - *steady_since_ < presence_steady_min) return true;
+  const auto occupied = places_.find(kind);
+  return occupied == places_.end() || occupied->second.contains(place);
 }
 
 }  // namespace ql3

@@ -28,11 +28,12 @@ class Presence {
   // Records a clean stop, if the database is reachable.
   ~Presence();
 
-  // May throw StoreError, and may then be called again.
-  void start(std::vector<Duty> duties);
+  // May throw StoreError, and may then be called again. A run that ends by itself is not
+  // `continuous`, and sends a heartbeat only when a probe depends on it.
+  void start(std::vector<Duty> duties, bool continuous);
 
   // True unless the place is known to have no supervisor. Thread rule: any thread.
-  bool may_run(const std::string& kind, const std::string& place) const;
+  bool may_run(const std::string& kind, const std::string& place);
 
  private:
   void send(bool stopped);
@@ -40,11 +41,14 @@ class Presence {
 
   const std::string owner_;
   const Tell listener_;
+  std::mutex connection_mutex_;
   Connection connection_;
+  bool continuous_ = true;
   std::vector<Duty> duties_;
   bool warned_ = false;
 
-  mutable std::mutex mutex_;
+  std::mutex mutex_;
+  std::map<std::string, Clock::Time> known_since_;  // by place
   std::map<std::string, std::set<std::string>> places_;
   // The first and the latest of an unbroken series of heartbeats.
   std::optional<Clock::Time> steady_since_;

@@ -10,8 +10,6 @@ namespace {
 constexpr Clock::Length sighting_cache_time = std::chrono::minutes(1);
 constexpr Clock::Length sighting_mark_period = std::chrono::hours(1);
 constexpr std::size_t sighting_batch = 2'000;
-// Longer than the presence that the answer comes from can be out of date.
-constexpr Clock::Length absence_confirmed_after = std::chrono::seconds(9);
 
 // One that the server would reject must not keep the others from being stored.
 bool is_storable(const std::string& name, const Sighting& sighting) {
@@ -56,15 +54,7 @@ void StoredMemory::record(const std::string& name, const Sighting& sighting) {
   if (put_sighting(entry(name).sightings, sighting)) put_sighting(unsaved_[name], sighting);
 }
 
-// A supervisor that has just started is known by its sightings before our next heartbeat lists it.
-// So a place counts as empty only if we have known of it for longer than that.
-bool StoredMemory::supervisor_may_run(const std::string& place) {
-  const std::lock_guard lock(mutex_);
-  const Clock::Time now = clock_.now();
-  Inquiry& inquiry = inquiries_.try_emplace(place, Inquiry{now, now}).first->second;
-  inquiry.last = now;
-  return now - inquiry.first < absence_confirmed_after || presence_(kind_, place);
-}
+bool StoredMemory::supervisor_may_run(const std::string& place) { return presence_(kind_, place); }
 
 std::vector<std::vector<std::string>> StoredMemory::names_in_batches() const {
   std::vector<std::vector<std::string>> batches;
@@ -75,14 +65,12 @@ std::vector<std::vector<std::string>> StoredMemory::names_in_batches() const {
   return batches;
 }
 
-void StoredMemory::reload() {
+void StoredMemory::reload(Clock::Length age_max) {
   const std::lock_guard lock(mutex_);
   const Clock::Time now = clock_.now();
+  if (now - loaded_ < age_max) return;
   std::erase_if(cache_, [&](const auto& cached) {
     return now - cached.second.used > sighting_cache_time && !unsaved_.contains(cached.first);
-  });
-  std::erase_if(inquiries_, [&](const auto& asked) {
-    return now - asked.second.last > 2 * sighting_mark_period;
   });
   for (const std::vector<std::string>& names : names_in_batches()) {
     SightingsByName stored = store_.read_sightings(kind_, names);
@@ -92,6 +80,7 @@ void StoredMemory::reload() {
       for (const Sighting& sighting : unsaved_[name]) put_sighting(all, sighting);
     }
   }
+  loaded_ = now;
 }
 
 void StoredMemory::flush() {

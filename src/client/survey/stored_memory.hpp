@@ -23,7 +23,8 @@ class StoredMemory final : public WorkerMemory {
   bool supervisor_may_run(const std::string& place) override;
 
   // Reads what other supervisors have recorded, and drops names that are no longer asked for.
-  void reload();
+  // Does nothing if that was done within `age_max`.
+  void reload(Clock::Length age_max);
   // Stores new sightings. After an error they are kept for the next call.
   void flush();
 
@@ -31,11 +32,6 @@ class StoredMemory final : public WorkerMemory {
   struct Entry {
     std::vector<Sighting> sightings;
     Clock::Time used;
-  };
-  // When a probe asked about the supervisor of a place.
-  struct Inquiry {
-    Clock::Time first;
-    Clock::Time last;
   };
 
   Entry& entry(const std::string& name);
@@ -49,7 +45,7 @@ class StoredMemory final : public WorkerMemory {
   std::mutex mutex_;
   std::map<std::string, Entry> cache_;
   SightingsByName unsaved_;
-  std::map<std::string, Inquiry> inquiries_;
+  Clock::Time loaded_;
   std::optional<Clock::Time> marked_used_;
 };
 

@@ -18,6 +18,7 @@ constexpr Clock::Length survey_spacing_min = std::chrono::milliseconds(50);
 constexpr int survey_spacing_factor = 4;
 // After so many failures in a row, the kind's jobs are claimed one batch after another instead.
 constexpr int survey_failures_max = 5;
+constexpr Clock::Length confirmed_sightings_age_max = std::chrono::milliseconds(250);
 constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
 
 }  // namespace
@@ -36,7 +37,6 @@ struct Surveyor::Watched {
   KindSurvey survey;
   KindSurvey::Candidates candidates;
   int failures = 0;
-  Clock::Time next_reload;
   Clock::Time next_report;
   WorkerResults reported;
   std::shared_ptr<void> subscription;
@@ -61,6 +61,8 @@ class Surveyor::ConfirmingProbe final : public Probe {
  private:
   std::vector<ProbeAnswer> confirm(std::span<const Target> page, std::stop_token stop,
                                    Clock::Length timeout) {
+    // Another supervisor may have seen a worker alive that looks dead from here.
+    kind_.memory.reload(confirmed_sightings_age_max);
     std::vector<Worker> workers;
     for (const Target& target : page) workers.push_back(worker_of(target));
     std::vector<ProbeAnswer> answers = kind_.probe->check(
@@ -148,13 +150,7 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
       },
       clock_.now());
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
-  // Another supervisor may have seen a worker alive that looks dead from here.
-  if (!kind.candidates.urgent.empty() || clock_.now() >= kind.next_reload) {
-    KindSurvey::Candidates found = std::exchange(kind.candidates, {});
-    kind.memory.reload();
-    kind.candidates = std::move(found);
-    kind.next_reload = clock_.now() + survey_sync_period;
-  }
+  kind.memory.reload(survey_sync_period);
   if (!options_.dry_run) kind.memory.flush();
   if (options_.continuous) report(kind);
   if (std::exchange(kind.failures, 0) >= survey_failures_max) {

@@ -17,8 +17,11 @@ bool named_jobs::is_urgent(std::string_view kind, std::string_view id) const noe
 }
 
 named_jobs read_named_jobs(const arguments& given, int first) {
-  named_jobs jobs{given.texts(first, "surveyed_kinds"), given.texts(first + 1, "job_kinds"),
-                  given.texts(first + 2, "ids"), given.times(first + 3, "lost_ats"), 0};
+  named_jobs jobs{};
+  if (!given.is_null(first)) jobs.surveyed_kinds = given.texts(first, "surveyed_kinds");
+  if (!given.is_null(first + 1)) jobs.kinds = given.texts(first + 1, "job_kinds");
+  if (!given.is_null(first + 2)) jobs.ids = given.texts(first + 2, "ids");
+  if (!given.is_null(first + 3)) jobs.lost_ats = given.times(first + 3, "lost_ats");
   if (jobs.kinds.size() != jobs.ids.size() || jobs.lost_ats.size() != jobs.ids.size())
     throw error(sqlstate::invalid_parameter, "job_kinds, ids and lost_ats must have the same length");
   for (std::string_view const kind : jobs.surveyed_kinds) check_kind(kind);

@@ -19,7 +19,7 @@ constinit statement write_heartbeat{R"sql(
 constinit statement occupied_places{R"sql(
   SELECT DISTINCT p.place FROM ql3.supervisor_presence AS p
    WHERE p.kind = $1 AND p.place IS NOT NULL
-     AND (greatest(p.seen_at, p.checked_at) > clock_timestamp() - interval '15 s'
+     AND (greatest(p.seen_at, p.checked_at, pg_postmaster_start_time()) > clock_timestamp() - interval '15 s'
           OR 'ql3 heartbeat ' || right(p.owner, 24) IN (
                SELECT split_part(a.application_name, ' - ', 1) FROM pg_stat_get_activity(NULL) AS a))
 )sql",

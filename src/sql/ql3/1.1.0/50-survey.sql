@@ -100,7 +100,8 @@ CREATE FUNCTION ql3.ql3_claim_jobs(owner text, page_size integer, lease interval
   SET search_path = pg_catalog, pg_temp AS 'MODULE_PATHNAME', 'ql3_claim_jobs';
 COMMENT ON FUNCTION ql3.ql3_claim_jobs IS
   'Like ql3_claim, but takes the named jobs first, and of surveyed_kinds only those and jobs that are due again. The first '
-  '"urgent" named jobs have new evidence: they do not wait for a retry whose note begins with running or unknown';
+  '"urgent" named jobs have new evidence: they do not wait for a retry whose note begins with running or unknown. '
+  'Pass NULL for no surveyed kinds or no named jobs';
 
 CREATE TYPE ql3.supervisor_place AS (place text);
 COMMENT ON TYPE ql3.supervisor_place IS 'A row of ql3_heartbeat';
