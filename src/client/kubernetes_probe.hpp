@@ -1,6 +1,7 @@
 // The probe that asks Kubernetes for a pod: `kubernetes:`.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string>
 
@@ -11,6 +12,7 @@ namespace ql3 {
 
 struct KubernetesOptions {
   // Of the pods, where the row doesn't say one. Empty: the one that this process runs in.
+  // Several namespaces are separated by commas.
   std::string name_space;
   // The worker's container. Empty: all of a pod must be gone before the worker is.
   std::string container;
@@ -19,12 +21,12 @@ struct KubernetesOptions {
   std::string server;
   std::string ca_file;
   std::string token_file;
+  // Asserts that every worker is a pod of these namespaces, so that absence needs no sighting.
+  bool all_workers = false;
 };
 
-// Lists the pods of a namespace once for a page, and looks for the one that the column `pod` names:
-// by its name, or by a label where it is like `worker=7`; without that column by `host`. The answer
-// is not_running only for a pod that ended, whose container ended or began anew after `started_at`,
-// or that is missing in a list that is whole and has others.
+// Watches the pods of its namespaces on background threads; docs/probes.md has the rules. It keeps
+// its sightings in memory, so a pod that vanished before this object first saw it is unknown.
 class QL3_API KubernetesProbe final : public Probe {
  public:
   // std::invalid_argument when there is no server to ask, or a file cannot be read.
@@ -35,7 +37,7 @@ class QL3_API KubernetesProbe final : public Probe {
   bool judge_page(std::span<const Target> page, const PageCall& call) override;
 
  private:
-  KubernetesOptions options_;
+  std::shared_ptr<Probe> probe_;
 };
 
 }  // namespace ql3

@@ -2,129 +2,144 @@
 
 #include <algorithm>
 #include <stdexcept>
-#include <string_view>
+#include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
-#include "client/process/probe.hpp"
-#include "client/worker/combined_probe.hpp"
+#include "cli/log.hpp"
 #include "client/exec_probe.hpp"
 #include "client/http_probe.hpp"
-#include "client/kubernetes_probe.hpp"
-#include "client/process_probe.hpp"
+#include "client/input/typed_text.hpp"
+#include "client/kubernetes/probe.hpp"
+#include "client/process/probe.hpp"
+#include "client/worker/combined_probe.hpp"
+#include "client/worker/embedded_probe.hpp"
 
 namespace ql3::cli {
 
 namespace {
-
-// What an address may begin with. To add one: a row here, its class above, or in src/client where
-// embedders are to have it too, a test, and its part of docs/probes.md.
-struct Scheme {
-  std::string_view begin;
-  const char* rest;  // what follows, in words
-  std::shared_ptr<Probe> (*make)(const std::string& address, const SuperviseOptions& options);
-};
-
-const Scheme schemes[] = {
-    {"exec:", "PROGRAM",
-     [](const std::string& address, const SuperviseOptions&) -> std::shared_ptr<Probe> {
-       return std::make_shared<ExecProbe>(address.substr(address.find(':') + 1));
-     }},
-    {"http://", "HOST…",
-     [](const std::string& address, const SuperviseOptions&) -> std::shared_ptr<Probe> {
-       return std::make_shared<HttpProbe>(address);
-     }},
-    {"https://", "HOST…",
-     [](const std::string& address, const SuperviseOptions& options) -> std::shared_ptr<Probe> {
-       return std::make_shared<HttpProbe>(address, HttpProbeOptions{options.probe_ca});
-     }},
-    {"process:", "[container]",
-     [](const std::string& address, const SuperviseOptions&) -> std::shared_ptr<Probe> {
-       const bool same_container = address == "process:container";
-       if (!same_container && address != "process:") {
-         throw std::invalid_argument("after process: comes nothing, or the word container");
-       }
-       return std::make_shared<ProcessProbe>(same_container);
-     }},
-    {"kubernetes:", "[NAMESPACE][/CONTAINER]",
-     [](const std::string& address, const SuperviseOptions& options) -> std::shared_ptr<Probe> {
-       const std::string place = address.substr(address.find(':') + 1);
-       const std::size_t slash = std::min(place.find('/'), place.size());
-       return std::make_shared<KubernetesProbe>(KubernetesOptions{
-           place.substr(0, slash), place.substr(std::min(slash + 1, place.size())),
-           options.kubernetes_server, options.probe_ca, options.kubernetes_token});
-     }},
-};
-
-bool begins_with(std::string_view text, std::string_view part) {
-  return text.substr(0, part.size()) == part;
-}
 
 Milliseconds timeout_for(const SuperviseOptions& options) {
   if (options.probe_timeout) return *options.probe_timeout;
   return std::min(ProbeRegistry::timeout_default, options.lease - std::chrono::milliseconds(251));
 }
 
-}  // namespace
-
-std::string probe_forms() {
-  std::string forms;
-  for (const Scheme& one : schemes) {
-    forms += fmt::format("{}KIND={}{}", forms.empty() ? "" : ", ", one.begin, one.rest);
+class ProbeChooser {
+ public:
+  explicit ProbeChooser(const SuperviseOptions& options) : options_(options) {
+    choice_.timeout = timeout_for(options);
   }
-  return forms;
-}
 
-std::shared_ptr<const ProbeRegistry> make_probes(const SuperviseOptions& options) {
-  auto probes = std::make_shared<ProbeRegistry>();
-  bool any_takes_ca = false;
-  bool any_kubernetes = false;
-  for (const std::string& text : options.probes) {
+  ProbeChoice choose() && {
+    for (const std::string& text : options_.probes) add(text);
+    // The registry checks the names and the number of kinds, and that none has two probes.
+    ProbeRegistry all = choice_.custom;
+    for (const auto& [kind, parts] : built_in_) {
+      choice_.built_in[kind] = assemble(parts);
+      all.add(kind, std::make_shared<EmbeddedProbe>(choice_.built_in[kind]), choice_.timeout);
+    }
+    if (options_.probes.empty()) {
+      // Only the operator can assert that the workers share the supervisor's container.
+      BuiltIn parts{make_process_probe(false), {}};
+      if (kube::runs_in_pod() || !options_.kubernetes_server.empty()) parts.scopes.emplace_back();
+      choice_.automatic = assemble(parts);
+    }
+    reject_unused_options();
+    return std::move(choice_);
+  }
+
+ private:
+  struct BuiltIn {
+    std::shared_ptr<WorkerProbe> process;
+    std::vector<kube::Scope> scopes;
+  };
+
+  void add(const std::string& text) {
     const std::size_t equals = text.find('=');
-    std::string kind = text.substr(0, equals);
+    std::string kind = input::lower_case(text.substr(0, equals));
     std::replace(kind.begin(), kind.end(), '-', '_');  // a preset's name
     if (equals == std::string::npos || kind.find_first_of(":/@") != std::string::npos) {
       throw std::invalid_argument("--probe is none of " + probe_forms());
     }
     const std::string address = text.substr(equals + 1);
-    const Scheme* const scheme =
-        std::find_if(std::begin(schemes), std::end(schemes),
-                     [&](const Scheme& one) { return begins_with(address, one.begin); });
-    if (scheme == std::end(schemes)) {
+    const std::string rest = address.substr(address.find(':') + 1);
+    if (address.starts_with("exec:")) {
+      choice_.custom.add(kind, std::make_shared<ExecProbe>(rest), choice_.timeout);
+    } else if (address.starts_with("http://")) {
+      choice_.custom.add(kind, std::make_shared<HttpProbe>(address), choice_.timeout);
+    } else if (address.starts_with("https://")) {
+      uses_https_ = true;
+      choice_.custom.add(kind,
+                         std::make_shared<HttpProbe>(address, HttpProbeOptions{options_.probe_ca}),
+                         choice_.timeout);
+    } else if (address.starts_with("process:")) {
+      add_process(kind, rest);
+    } else if (address.starts_with("kubernetes:")) {
+      for (const kube::Scope& scope : kube::parse_scopes(rest))
+        built_in_[kind].scopes.push_back(scope);
+    } else {
       throw std::invalid_argument(
           fmt::format("--probe of kind \"{}\" is none of {}", kind, probe_forms()));
     }
-    probes->add(kind, scheme->make(address, options), timeout_for(options));
-    any_kubernetes = any_kubernetes || begins_with(address, "kubernetes:");
-    any_takes_ca = any_takes_ca || any_kubernetes || begins_with(address, "https://");
   }
-  if (!options.probe_ca.empty() && !any_takes_ca) {
-    throw std::invalid_argument("--probe-ca is given, but there is no https probe");
+
+  void add_process(const std::string& kind, const std::string& mode) {
+    if (!mode.empty() && mode != "container") {
+      throw std::invalid_argument("after process: comes nothing, or the word container");
+    }
+    // Kinds share a probe, and with it one limit on pidfds.
+    std::shared_ptr<WorkerProbe>& probe = process_probes_[mode];
+    if (!probe) probe = make_process_probe(!mode.empty());
+    if (std::exchange(built_in_[kind].process, probe)) {
+      throw std::invalid_argument(fmt::format("kind {} has a probe already", kind));
+    }
   }
-  if (!any_kubernetes && !(options.kubernetes_server + options.kubernetes_token).empty()) {
-    throw std::invalid_argument(
-        "--kubernetes-server or --kubernetes-token is given, but there is no kubernetes probe");
+
+  std::shared_ptr<WorkerProbe> assemble(const BuiltIn& parts) {
+    if (parts.scopes.empty()) return combine_probes(parts.process, nullptr);
+    if (!cluster_) {
+      cluster_ = kube::open_cluster(
+          {options_.kubernetes_server, options_.probe_ca, options_.kubernetes_token},
+          [](const std::string& warning) { log::warn("Kubernetes: {}", warning); });
+    }
+    return combine_probes(
+        parts.process, kube::make_probe(cluster_, parts.scopes, options_.kubernetes_all_workers));
   }
-  return probes;
+
+  void reject_unused_options() const {
+    if (cluster_) return;
+    if (!options_.probe_ca.empty() && !uses_https_) {
+      throw std::invalid_argument("--probe-ca is given, but there is no https probe");
+    }
+    if (!(options_.kubernetes_server + options_.kubernetes_token).empty()) {
+      throw std::invalid_argument(
+          "--kubernetes-server or --kubernetes-token is given, but there is no kubernetes probe");
+    }
+    if (options_.kubernetes_all_workers) {
+      throw std::invalid_argument(
+          "--kubernetes-all-workers is given, but there is no kubernetes probe");
+    }
+  }
+
+  const SuperviseOptions& options_;
+  ProbeChoice choice_;
+  std::map<std::string, BuiltIn> built_in_;                             // by kind
+  std::map<std::string, std::shared_ptr<WorkerProbe>> process_probes_;  // by mode
+  std::shared_ptr<kube::Cluster> cluster_;
+  bool uses_https_ = false;
+};
+
+}  // namespace
+
+std::string probe_forms() {
+  return "KIND=exec:PROGRAM, KIND=http://HOST…, KIND=https://HOST…, KIND=process:[container], "
+         "KIND=kubernetes:[NAMESPACE,…][/CONTAINER]";
 }
 
 ProbeChoice choose_probes(const SuperviseOptions& options) {
-  ProbeChoice choice;
-  choice.timeout = timeout_for(options);
-  const auto all = make_probes(options);
-  for (const std::string& text : options.probes) {
-    std::string kind = text.substr(0, text.find('='));
-    std::replace(kind.begin(), kind.end(), '-', '_');
-    const std::string address = text.substr(kind.size() + 1);
-    if (address.starts_with("process:")) {
-      choice.built_in[kind] = combine_probes(make_process_probe(address != "process:"), nullptr);
-    } else {
-      choice.custom.add(kind, all->find(kind)->probe, choice.timeout);
-    }
-  }
-  if (options.probes.empty()) choice.automatic = combine_probes(make_process_probe(false), nullptr);
-  return choice;
+  return ProbeChooser(options).choose();
 }
 
 void add_probe_options(CLI::App& app, SuperviseOptions& options) {
@@ -143,6 +158,9 @@ void add_probe_options(CLI::App& app, SuperviseOptions& options) {
                  "file with a bearer token for it. Default: that of the pod's service account")
       ->check(blank_fault)
       ->type_name("FILE");
+  app.add_flag("--kubernetes-all-workers", options.kubernetes_all_workers,
+               "assert that every worker is a pod of the probed namespaces, so that a worker that "
+               "matches no pod is dead even if it was never seen");
 }
 
 }  // namespace ql3::cli

@@ -32,6 +32,5 @@ void add_probe_options(CLI::App& app, SuperviseOptions& options);
 // std::invalid_argument for what has no such form. It never repeats the address: that may hold a
 // password.
 ProbeChoice choose_probes(const SuperviseOptions& options);
-std::shared_ptr<const ProbeRegistry> make_probes(const SuperviseOptions& options);
 
 }  // namespace ql3::cli

@@ -5,6 +5,7 @@
 #include <new>
 #include <optional>
 #include <stdexcept>
+#include <string_view>
 
 #include <curl/curl.h>
 #include <fmt/format.h>
@@ -113,6 +114,13 @@ class Exchange {
   }
 
   std::string& answer() noexcept { return answer_; }
+  std::time_t date() const noexcept { return date_; }
+
+  long status() const {
+    long code = 0;
+    curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &code);
+    return code;
+  }
 
  private:
   struct Added {
@@ -189,12 +197,6 @@ class Exchange {
     return status() == 200 ? std::string() : fmt::format("HTTP status {}", status());
   }
 
-  long status() const {
-    long code = 0;
-    curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &code);
-    return code;
-  }
-
   std::string late() const {
     curl_off_t connected = 0;
     curl_easy_getinfo(easy_.get(), CURLINFO_PRETRANSFER_TIME_T, &connected);
@@ -215,10 +217,16 @@ class Exchange {
     return size;
   }
 
-  static std::size_t header(char*, std::size_t, std::size_t size, void* self) noexcept {
+  static std::size_t header(char* line, std::size_t, std::size_t size, void* self) noexcept {
     auto& mine = *static_cast<Exchange*>(self);
     if (size > headers_max - mine.headers_seen_) return mine.refuse(size);
     mine.headers_seen_ += size;
+    constexpr std::string_view label = "date:";
+    char value[64] = {};
+    if (size > label.size() && curl_strnequal(line, label.data(), label.size()) != 0) {
+      std::string_view(line, size).copy(value, sizeof value - 1, label.size());
+      mine.date_ = curl_getdate(value, nullptr);
+    }
     return size;
   }
 
@@ -231,6 +239,7 @@ class Exchange {
   const Milliseconds timeout_;
   std::string answer_;
   std::size_t headers_seen_ = 0;
+  std::time_t date_ = -1;
   bool too_large_ = false;
   std::unique_ptr<curl_slist, Free> headers_;
   // The multi goes last: an easy handle keeps its connections in it.
@@ -253,7 +262,7 @@ HttpAnswer fetch(const HttpRequest& request, const std::stop_token& stop) {
   const PipeSignalHeld quiet;
   Exchange one(request);
   std::string fault = one.run(stop);
-  return {std::move(one.answer()), std::move(fault)};
+  return {std::move(one.answer()), std::move(fault), one.status(), one.date()};
 }
 
 }  // namespace ql3

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <ctime>
 #include <functional>
 #include <stop_token>
 #include <string>
@@ -30,6 +31,10 @@ struct HttpAnswer {
   // Empty when the answer came whole with status 200, else why it does not count. Has no part of
   // the URL.
   std::string fault;
+  // The HTTP status, or 0 without a response.
+  long status = 0;
+  // The Date header in seconds since 1970, or -1.
+  std::time_t date = -1;
 };
 
 // On a connection of its own. The server's certificate and name are always verified; redirects are

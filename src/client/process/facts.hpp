@@ -23,6 +23,7 @@ struct ProcessPlace {
   // The kernel reuses namespace numbers, so this is part of the identity. Zero on a host.
   Uptime created{};
 
+  bool operator==(const ProcessPlace&) const = default;
   std::string id() const;
   // Whether this is the initial namespace, from which the processes of all containers are visible.
   bool whole_host() const { return pid_namespace == "4026531836"; }
@@ -33,6 +34,7 @@ struct LiveProcess {
   Uptime started{};      // rounded down to a clock tick
   // A wall-clock time at which the kernel recorded that the process existed.
   std::optional<UnixTime> existed_at;
+  bool suspended = false;  // by a stop signal
   bool kernel_thread = false;
   // Whether the process has the worker's PID in a namespace below the supervisor's.
   bool in_container = false;

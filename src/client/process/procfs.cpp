@@ -95,6 +95,7 @@ ProcessLookup read_process(std::int64_t pid) {
   LiveProcess process;
   process.pid = pid;
   process.started = Uptime(fields[start_ticks - state] * 1'000'000 / sysconf(_SC_CLK_TCK));
+  process.suspended = rest[0] == 'T';
   process.kernel_thread = (fields[flags - state] & kernel_thread_flag) != 0;
   // The directory is stamped when it is first looked up, and keeps that time across clock steps.
   if (struct stat status{}; stat(directory.c_str(), &status) == 0) {

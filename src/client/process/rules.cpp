@@ -64,6 +64,9 @@ class ProcessCase {
       ruling.answer =
           unverifiable_worker(fmt::format("a container has a process {} that may be the worker: {}",
                                           worker_.pid, process_identity_advice));
+    } else if (ruling.candidates.front().suspended && worker_.incarnation_state == "expired") {
+      // `ql3 run` never resumes a worker whose lease has expired, so this is no sign of life.
+      ruling.answer = no_answer(fmt::format("process {} is frozen by ql3 run", worker_.pid));
     } else {
       ruling.answer = {Verdict::running,
                        Why::none,

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/incarnation/evidence.hpp"
 #include "client/process/rules.hpp"
 
 namespace ql3 {
@@ -38,6 +39,7 @@ class CombinedProbe final : public WorkerProbe {
       WorkerEvidence evidence;
       if (process_) evidence.process = std::move(processes.at(at));
       if (kubernetes_) evidence.pod = std::move(pods.at(at));
+      evidence.wrapper = incarnation_evidence(workers[at]);
       answers.push_back(combine_evidence(workers[at], evidence));
     }
     return answers;
