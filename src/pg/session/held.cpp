@@ -111,6 +111,27 @@ void stop_timer() noexcept {
   if (registered) disable_timeout(limit_id, false);
 }
 
+// When an error reaches the backend's main loop, PostgreSQL cancels every timeout. The transaction keeps its locks if
+// the error occurred inside a savepoint, so the timer has to be restarted. No hook covers all such errors: those in an
+// already failed subtransaction raise no transaction event. But error recovery always resets ErrorContext, and then
+// MessageContext before it reads the next command. A reset callback fires once, so these two register each other.
+void on_error_context_reset(void*);
+void on_next_command(void*);
+constinit MemoryContextCallback error_callback{on_error_context_reset, nullptr, nullptr};
+constinit MemoryContextCallback command_callback{on_next_command, nullptr, nullptr};
+
+void watch_error_recovery() noexcept { MemoryContextRegisterResetCallback(ErrorContext, &error_callback); }
+
+void on_error_context_reset(void*) {
+  // A background worker has no such main loop.
+  if (MessageContext != nullptr) MemoryContextRegisterResetCallback(MessageContext, &command_callback);
+}
+
+void on_next_command(void*) {
+  watch_error_recovery();
+  if (present != nullptr && entered == 0) start_timer(GetCurrentTimestamp());
+}
+
 void forget_all() noexcept {
   if (present == nullptr) return;
   stop_timer();
@@ -156,8 +177,11 @@ hold& held_here() {
   SubTransactionId const level = GetCurrentSubTransactionId();
   if (present != nullptr && present->level == level) return *present;
   present = call([&] {
-    if (!registered) limit_id = RegisterTimeout(USER_TIMEOUT, on_timeout);
-    registered = true;
+    if (!registered) {
+      limit_id = RegisterTimeout(USER_TIMEOUT, on_timeout);
+      watch_error_recovery();
+      registered = true;
+    }
     auto* const made = static_cast<hold*>(MemoryContextAllocZero(TopTransactionContext, sizeof(hold)));
     if (present != nullptr) *made = *present;
     made->outer = present;
