@@ -13,6 +13,8 @@ constexpr check capabilities_check{"capabilities", level_error, for_both};
 constexpr check catalog_check{"catalog", level_error, for_both};
 constexpr check installation_check{"installation", level_error, for_both};
 constexpr check rights_check{"rights", level_error, for_both};
+// Privileges that only allow reading cannot break a guarantee, so they must not keep supervisors from starting.
+constexpr check read_rights_check{"rights", level_warning, for_both};
 constexpr check grants_check{"grants", level_error, for_both};
 constexpr check granted_roles_check{"granted_roles", level_warning, for_both};
 constexpr check owner_check{"owner", level_warning, for_both};
@@ -30,6 +32,7 @@ constinit statement capabilities{
 constinit statement installations{"SELECT count(*) FROM ql3.installation"};
 
 // `rights`: privileges on objects of the schema that somebody other than the owner has without a recorded profile.
+// `read_rights`: those of them that only allow reading.
 // `grants`: privileges that a recorded profile, or ownership, should give and that are missing.
 // `granted_roles`: roles with a profile that were dropped, or would lose it in a dump. Neither affects other roles.
 constinit statement rights{R"sql(
@@ -61,7 +64,9 @@ constinit statement rights{R"sql(
       FROM ql3.profile_rights() AS s
       JOIN ql3.granted_profiles AS g ON g.profile = s.profile
       JOIN pg_roles AS r ON r.oid = g.role)
-  SELECT 'rights' AS which,
+  SELECT CASE WHEN e.privilege = 'SELECT' OR e.privilege = 'USAGE' AND e.class <> 'pg_class'::regclass
+                OR e.privilege = 'EXECUTE' AND (SELECT provolatile <> 'v' FROM pg_proc WHERE oid = e.oid)
+              THEN 'read_rights' ELSE 'rights' END AS which,
          format('%s has %s on %s%s', CASE e.grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(e.grantee)::text END,
                 e.privilege, e.name, CASE WHEN e.is_grantable THEN ' and may grant it' END)
     FROM entry AS e
@@ -167,11 +172,16 @@ void check_rights(readiness& to) {
   for (const question& each : checks)
     to.run(each.which, [&] {
       differences seen;
+      differences read_only;
       rows const found = rights.run(params());
-      for (int at = 0; at < found.size(); ++at)
-        if (found.text(at, 1) == each.which.name) seen.note(found.text(at, 2));
-      if (seen.none()) to.good(each.which, each.good);
-      else to.bad(each.which, seen.detail(), each.remedy);
+      for (int at = 0; at < found.size(); ++at) {
+        std::string_view const which = found.text(at, 1);
+        if (which == each.which.name) seen.note(found.text(at, 2));
+        if (which == "read_rights" && each.which.name == rights_check.name) read_only.note(found.text(at, 2));
+      }
+      if (!seen.none()) to.bad(each.which, seen.detail(), each.remedy);
+      else if (!read_only.none()) to.bad(read_rights_check, read_only.detail(), each.remedy);
+      else to.good(each.which, each.good);
     });
   to.run(backup_check, [&] {
     rows const found = owner_without_backup.run(params());
@@ -198,6 +208,7 @@ void check_rights(readiness& to) {
 namespace {
 
 constexpr check ledger_check{"ledger", level_error, for_recovery};
+constexpr check ledger_read_check{"ledger", level_warning, for_recovery};
 
 constinit statement is_there{"SELECT count(*) FROM pg_extension WHERE extname = 'ql3_ledger'"};
 
@@ -218,7 +229,8 @@ constinit statement ledger_rights{R"sql(
     SELECT 'function ' || p.oid::regprocedure, p.proowner, coalesce(p.proacl, acldefault('f', p.proowner))
       FROM pg_proc AS p JOIN ns ON p.pronamespace = ns.oid)
   SELECT format('%s has %s on %s%s', CASE x.grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(x.grantee)::text END,
-                x.privilege_type, o.name, CASE WHEN x.is_grantable THEN ' and may grant it' END)
+                x.privilege_type, o.name, CASE WHEN x.is_grantable THEN ' and may grant it' END),
+         x.privilege_type IN ('USAGE', 'SELECT') AS is_read_only
     FROM object AS o, aclexplode(o.acl) AS x
    WHERE x.grantee <> o.owner
      AND (x.grantee = 0 OR x.is_grantable OR x.privilege_type NOT IN ('USAGE', 'SELECT', 'EXECUTE'))
@@ -240,10 +252,14 @@ void check_ledger(readiness& to) {
     differences seen;
     std::int64_t const objects = find_changes(seen, ledger_extension, shipped_ledger_contract());
     rows const found = ledger_rights.run(params());
-    for (int at = 0; at < found.size(); ++at) seen.note(found.text(at, 1));
+    bool only_reads = seen.none();
+    for (int at = 0; at < found.size(); ++at) {
+      seen.note(found.text(at, 1));
+      only_reads = only_reads && found.boolean(at, 2);
+    }
     if (seen.none()) to.good(ledger_check, (long_text() << objects << " objects as shipped").view());
     else
-      to.bad(ledger_check, seen.detail(),
+      to.bad(only_reads ? ledger_read_check : ledger_check, seen.detail(),
              "Find out who changed or granted it; ql3_ledger.grant_worker(role) gives what a worker needs.");
   });
 }

@@ -179,6 +179,15 @@ inline bool owns_relation(Oid relation, Oid role) {
 #endif
 }
 
+// Whether `member` may SET ROLE to `role`. Before 16, every member may.
+inline bool can_set_role(Oid member, Oid role) {
+#if PG_VERSION_NUM >= 160000
+  return member_can_set_role(member, role);
+#else
+  return is_member_of_role(member, role);
+#endif
+}
+
 // The timeline that WAL is written on. REQUIRES: not in recovery.
 inline TimeLineID insertion_timeline() {
 #if PG_VERSION_NUM >= 150000

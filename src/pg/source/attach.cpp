@@ -269,12 +269,39 @@ Datum detach_source(FunctionCallInfo fcinfo) {
   return Datum(0);
 }
 
+void require_set_role(Oid role) {
+  if (call([&] { return compat::can_set_role(GetUserId(), role); })) return;
+  std::string_view const name = call([&] { return GetUserNameFromId(role, false); });
+  throw error(sqlstate::insufficient_privilege,
+              (message_text<256>() << "permission denied to run statements as role " << quoted{name}).view(),
+              "The caller must be able to SET ROLE to the relation's owner. Grant that role WITH SET TRUE.");
+}
+
+// Statements may contain secrets, so the audit event has only their digest.
+void audit_run_as_owner(const named_object& relation, std::string_view statements) {
+  unsigned char digest[digest_size];
+  digest_of(statements.data(), statements.size(), digest);
+  std::string_view const details = call([&] {
+    StringInfo const json = makeStringInfo();
+    appendStringInfoString(json, "{\"relation\": ");
+    escape_json(json, quote_qualified_identifier(relation.schema, relation.name));
+    appendStringInfoString(json, ", \"owner\": ");
+    escape_json(json, GetUserNameFromId(relation.owner, false));
+    appendStringInfoString(json, ", \"statements_sha256\": \"");
+    for (unsigned char const byte : digest) appendStringInfo(json, "%02x", byte);
+    appendStringInfoString(json, "\"}");
+    return json->data;
+  });
+  audit({"run_as_owner", {}, {}, {}, {}, details});
+}
+
 // SET ROLE would not do: whatever code of the owner runs on the way could set it back. Here it cannot, and it leaves
 // nothing behind that would run later, as somebody else.
 Datum run_as_owner(FunctionCallInfo fcinfo) {
   require_writable("ql3_run_as_owner");
   arguments const given(fcinfo);
   named_object const named = hold_relation(DatumGetObjectId(given.datum(0, "relation")));
+  require_set_role(named.owner);
   const char* const statements = keep_text(given.text(1, "statements")).data();
   pending_triggers_stay const others;
   call([&] {
@@ -290,6 +317,8 @@ Datum run_as_owner(FunctionCallInfo fcinfo) {
     AtEOXact_GUC(false, level);
     SetUserIdAndSecContext(user, context);
   });
+  // A restore runs extension scripts again, before it loads the audit log.
+  if (!creating_extension) in_session([&] { audit_run_as_owner(named, statements); });
   return Datum(0);
 }
 
