@@ -7,6 +7,7 @@
 #include "client/base/retry.hpp"
 #include "client/base/text.hpp"
 #include "client/pass/pass.hpp"
+#include "core/lock_conflict.hpp"
 
 namespace ql3 {
 
@@ -15,6 +16,17 @@ namespace {
 constexpr Clock::Length statement_limit = std::chrono::seconds(10);
 // So often in a row nothing but "later": then the lock in the way is taken for one that stays.
 constexpr int later_tries = 4;
+// A call that took this long has already waited for the lock in the server. Repeating it would only
+// delay the next batch.
+constexpr Clock::Length server_lock_wait = Milliseconds(900);
+constexpr Milliseconds locked_job_delay = std::chrono::seconds(3);
+
+Decision postpone_locked_job() {
+  Decision decision;
+  decision.delay = locked_job_delay;
+  decision.note = lock_conflict_note;
+  return decision;
+}
 
 // A refusal for good that may be about one target of several, so that the others get on without it.
 bool may_be_about_one(const StoreError& error) {
@@ -42,6 +54,7 @@ void Pass::commit(bool is_last) {
   Backoff backoff;
   while (!judged_.empty()) {
     const std::size_t before = judged_.size();
+    const Clock::Time started = clock_.now();
     std::optional<StoreError> error;
     try {
       conclude(to_conclude());
@@ -57,8 +70,8 @@ void Pass::commit(bool is_last) {
       continue;
     }
     if (!is_last) return;
-    if (!error && ++idle == later_tries) {
-      for (Judged& one : judged_) one.decision = after_refusal("a lock was in the way");
+    if (!error && (++idle == later_tries || clock_.now() - started >= server_lock_wait)) {
+      for (Judged& one : judged_) one.decision = postpone_locked_job();
       continue;
     }
     if (shutdown_.drain.stop_requested() && !draining) {

@@ -1,5 +1,6 @@
 #include "pg/recovery/claim_end.hpp"
 
+#include "core/lock_conflict.hpp"
 #include "pg/recovery/history.hpp"
 #include "pg/session/session.hpp"
 
@@ -64,7 +65,7 @@ ending retried(const situation& now, const settle_request& how, const unsigned c
                std::string_view word) {
   std::int32_t const before = now.row->control.failure_count;
   std::string_view const note = how.note.value_or(std::string_view{});
-  bool const counts = !how.next_owner && counts_as_failure(how.as, note);
+  bool const counts = !how.next_owner && note != lock_conflict_note && counts_as_failure(how.as, note);
   // Once a worker is seen alive, what nobody could see before says nothing against its job.
   std::int32_t const count = counts ? add_failure(before) : says_running(note) ? 0 : before;
   if (counts && now.from != nullptr && exhausted(count, now.from->max_failures))

@@ -1,4 +1,6 @@
 // ql3_conclude_page: several claims in one commit, each by itself.
+#include <algorithm>
+
 #include "pg/dispatch/attempts.hpp"
 #include "pg/dispatch/judge.hpp"
 #include "pg/recovery/claim_end.hpp"
@@ -8,6 +10,10 @@
 #include "pg/session/session.hpp"
 #include "pg/source/transition.hpp"
 
+extern "C" {
+#include "storage/proc.h"
+}
+
 namespace ql3::pg {
 
 namespace {
@@ -16,16 +22,15 @@ constexpr std::string_view later_word = "later";
 // Targets whose transitions share a subtransaction. More of them would not fit the server's cache of subtransactions.
 constexpr int batch_max = 32;
 constexpr std::int64_t page_time = one_second;
+// Lock waits are short, because rows changed for earlier jobs stay locked until the commit. After the first conflict
+// they are shorter still, so that even a batch of nothing but locked rows is tried within page_time.
+constexpr int short_lock_wait_ms = 20;
+constexpr int minimal_lock_wait_ms = 1;
 
 // Errors that say nothing about the target: somebody else has a row that the transition wants.
 bool is_conflict(const ErrorData* raised) noexcept {
   return raised->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE || raised->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED ||
          raised->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE;
-}
-
-// A refusal that is about the caller's transaction, not about a target.
-bool is_callers(const error& refused) noexcept {
-  return std::string_view(refused.sqlstate()) == sqlstate::active_sql_transaction;
 }
 
 bool is_overdue(const error& refused) noexcept {
@@ -55,14 +60,12 @@ class page_conclusions {
         history_(static_cast<int>(asked.page.names.size())) {}
 
   void run(const bounded<fenced_claim>& founds) {
-    words_.assign(founds.size(), {});
-    each_kind(founds, [&](const bounded<const locked_control*>& claims, const bounded<std::size_t>& steps) {
-      bounded<held_target> targets;
-      for (std::size_t at = 0; at < claims.size(); ++at)
-        targets.push_back({steps[at], *claims[at], founds[steps[at]].clock});
-      if (const char* const word = judge(targets))
-        for (const held_target& each : targets) words_[each.step] = word;
-    });
+    words_.assign(founds.size(), later_word);
+    // Jobs whose rows are locked are skipped, so that they do not delay the others. Only a call that has changed
+    // nothing goes back to wait for one.
+    if (founds.size() > 1) conclude_pending(founds);
+    may_wait_ = !changed_any_;
+    if (may_wait_) conclude_pending(founds);
     history_.write();
   }
   std::string_view at(int step) const { return words_[static_cast<std::size_t>(step)]; }
@@ -74,6 +77,29 @@ class page_conclusions {
     instant clock;
   };
   using targets = bounded<const held_target*>;
+
+  void conclude_pending(const bounded<fenced_claim>& founds) {
+    each_kind(founds, [&](const bounded<const locked_control*>& claims, const bounded<std::size_t>& steps) {
+      bounded<held_target> pending;
+      for (std::size_t at = 0; at < claims.size(); ++at)
+        if (words_[steps[at]] == later_word) pending.push_back({steps[at], *claims[at], founds[steps[at]].clock});
+      if (pending.empty()) return;
+      if (const char* const word = judge(pending))
+        for (const held_target& each : pending) words_[each.step] = word;
+    });
+  }
+
+  // For a run of transitions for `jobs` jobs. Never longer than the lock timeout of the call.
+  int lock_wait_ms(std::size_t jobs) const {
+    std::int64_t wait = met_conflict_ ? minimal_lock_wait_ms : short_lock_wait_ms;
+    if (may_wait_ && !changed_any_ && jobs == 1) wait = std::max(wait, (until_ - clock_now()) / 1000);
+    return static_cast<int>(std::min<std::int64_t>(wait, LockTimeout));
+  }
+
+  // Whether the caller's transaction block caused the error. Without such a block, the transition did.
+  bool is_callers(const error& refused) const noexcept {
+    return !comes_first_ && std::string_view(refused.sqlstate()) == sqlstate::active_sql_transaction;
+  }
 
   std::size_t position(const held_target& of) const { return static_cast<std::size_t>(asked_.page.by_key[of.step]); }
 
@@ -150,13 +176,16 @@ class page_conclusions {
     }
     stopped_ = stopped_ || (changed_any_ && clock_now() >= until_);
     bool changed = false;
+    bool is_blocked = false;
     std::optional<std::string_view> why;
     if (!stopped_) {
       try {
         changed = changes_row_ ? run_some({&target}) == 1 : judge_attempt_of(target);
       } catch (const pg_error& raised) {
         if (must_pass(raised.data)) throw;
-        stopped_ = is_conflict(raised.data);
+        is_blocked = is_conflict(raised.data);
+        met_conflict_ = met_conflict_ || is_blocked;
+        stopped_ = is_blocked && may_wait_;
         why = reason(unpack_sql_state(raised.data->sqlerrcode), raised.data->message);
       } catch (const error& refused) {
         if (is_callers(refused)) throw;
@@ -165,14 +194,13 @@ class page_conclusions {
       }
       in_.pin();
     }
-    if (stopped_) words_[target.step] = later_word;
+    if (stopped_ || is_blocked) words_[target.step] = later_word;
     else if (changed) applied.push_back(&target);
     else end(target, listing::same, why ? concluded_as::failed : concluded_as::stale, why);
   }
 
   // How many of them are done and kept.
   std::size_t run_some(const targets& some) {
-    using patience = transition::lock_patience;
     bounded<judged_incident> incidents;
     for (const held_target* each : some) incidents.push_back(incident(*each));
     std::uint64_t const calls = session::calls();
@@ -181,7 +209,7 @@ class page_conclusions {
       for (const held_target* each : some) (void)still_held(asked_.page.names[position(*each)]);
     };
     int const done = changes_row_->run(incidents.data(), static_cast<int>(incidents.size()), until_,
-                                       changed_any_ || some.size() > 1 ? patience::brief : patience::usual, check);
+                                       lock_wait_ms(some.size()), check);
     changed_any_ = changed_any_ || done > 0;
     return static_cast<std::size_t>(done);
   }
@@ -190,7 +218,11 @@ class page_conclusions {
     bool applied = false;
     keep_if([&] {
       std::size_t const at = position(target);
+      int const wait_ms = lock_wait_ms(1);
+      int const level = NewGUCNestLevel();
+      call([&] { set_local("lock_timeout", psprintf("%d", wait_ms), GUC_ACTION_SAVE); });
       applied = judge_dispatch(target.row.id, asked_.verdicts[at], asked_.evidences[at].text);
+      call([&] { AtEOXact_GUC(true, level); });
       return true;
     });
     changed_any_ = true;
@@ -227,6 +259,8 @@ class page_conclusions {
   const source* from_ = nullptr;
   std::optional<transition> changes_row_;  // absent for dispatches
   bool changed_any_ = false;               // rows of users are locked until the commit
+  bool met_conflict_ = false;
+  bool may_wait_ = false;
   bool stopped_ = false;
   bool overdue_ = false;  // a transition of this kind took too long: the others aren't tried
 };

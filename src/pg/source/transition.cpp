@@ -15,7 +15,6 @@ namespace {
 
 constexpr Oid argument_types[] = {TEXTOID, TEXTOID, TIMESTAMPTZOID, TEXTOID, JSONBOID};
 constexpr int argument_count = static_cast<int>(std::size(argument_types));
-constexpr char brief_lock_timeout[] = "20ms";
 
 struct function_facts {
   Oid owner;
@@ -108,9 +107,7 @@ bool transition::call_all(const judged_incident* incidents, int count, instant u
     GetUserIdAndSecContext(&mine.user, &mine.context);
     mine.level = NewGUCNestLevel();
     become_source_owner(owner_);
-    if (patience_ == lock_patience::brief)
-      (void)set_config_option("lock_timeout", brief_lock_timeout, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_LOCAL, true, 0,
-                              false);
+    if (lock_wait_ms_ > 0) set_local("lock_timeout", psprintf("%d", lock_wait_ms_), GUC_ACTION_LOCAL);
     fmgr_info(function_, &info);
     return mine;
   });

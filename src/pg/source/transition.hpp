@@ -3,6 +3,7 @@
 
 #include "pg/server/time_limit.hpp"
 #include "pg/session/session.hpp"
+#include "pg/source/deferred_constraints.hpp"
 #include "pg/source/rights.hpp"
 #include "pg/source/sources.hpp"
 
@@ -27,28 +28,25 @@ class transition {
   // first of its transaction (server/own_statement.hpp).
   transition(session& in, const source& from, bool comes_first);
 
-  // How long the transition waits for locks: as long as any call of ours, or hardly, because rows of others that it has
-  // changed before are locked until the commit, and two calls that wait for each other's would be a deadlock.
-  enum class lock_patience { usual, brief };
-
   // Runs it for these incidents in order, in one subtransaction, and answers for how many: fewer when the time is over
   // by `until`, and 0 when it said false or NULL of one, so that nothing is kept. `check()` runs before anything is
   // kept. An error of the transition is thrown on, and nothing is kept either; call session::pin() before you continue.
-  // 57014 when it takes longer than ql3.transition_timeout.
+  // 57014 when it takes longer than ql3.transition_timeout. `lock_wait_ms` limits each lock wait; 0 keeps the limit of
+  // the call.
   //
   // The caller's constraints stay as they are, but where the transition needs its own tested at once and the call comes
   // first: then they are immediate until the transaction ends. 25001 where it does not come first.
   bool run_one(const judged_incident& of) {
-    return run(&of, 1, instant_max, lock_patience::usual, [] {}) == 1;
+    return run(&of, 1, instant_max, 0, [] {}) == 1;
   }
   template <class Check>
-  int run(const judged_incident* incidents, int count, instant until, lock_patience patience, Check&& check) {
-    patience_ = patience;
+  int run(const judged_incident* incidents, int count, instant until, int lock_wait_ms, Check&& check) {
+    lock_wait_ms_ = lock_wait_ms;
     in_.unpin();
     int done = 0;
     if (!try_run(incidents, count, until, check, done)) {
       test_constraints_at_once();
-      if (!try_run(incidents, count, until, check, done)) refuse_deferred();
+      if (!try_run(incidents, count, until, check, done)) reject_explicit_deferral();
     }
     in_.pin();
     return done;
@@ -73,8 +71,10 @@ class transition {
       });
     } catch (const pg_error& raised) {
       if (limit.caused(raised.data)) refuse_overdue();
-      if (!met_deferred_constraint(raised.data)) throw;
-      return false;
+      if (met_deferred_constraint(raised.data)) return false;
+      limit.disarm();
+      explain_immediate_check(raised.data);
+      throw;
     }
     return true;
   }
@@ -91,7 +91,7 @@ class transition {
   Oid function_;
   Oid owner_;
   bool comes_first_;
-  lock_patience patience_ = lock_patience::usual;
+  int lock_wait_ms_ = 0;
 };
 
 // Called once from _PG_init.

@@ -1,5 +1,5 @@
-# A page never waits long for a row that somebody else has while it holds rows itself: what is done is committed, the rest is answered
-# `later` (docs/promises.md 8).
+# A batch skips a job whose row is locked and returns `later` for it. Only a call that has changed nothing waits for the
+# lock (docs/promises.md 8).
 setup { CALL fresh('a,b,c'); }
 setup { SELECT count(*) FROM ql3.ql3_claim('A', 16, '5 min', tok(1)); }
 
@@ -15,4 +15,4 @@ step p_jobs { SELECT id, status FROM jobs ORDER BY id; }
 
 # In the middle, and before anything was done.
 permutation h_begin h_b p_conclude(*) p_jobs h_commit p_conclude p_jobs
-permutation h_begin h_a p_conclude(*) h_commit p_conclude
+permutation h_begin h_a p_conclude(*) p_jobs p_conclude(*) h_commit p_conclude
