@@ -4,6 +4,7 @@
 #include "pg/session/session.hpp"
 #include "pg/source/index.hpp"
 #include "pg/source/plans.hpp"
+#include "pg/source/legacy_transition.hpp"
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
 #include "pg/source/transition.hpp"
@@ -157,6 +158,7 @@ std::string_view attached_json(const named_object& named, const std::optional<st
 struct attach_request {
   std::string_view kind;
   named_object relation;
+  Oid transition;
   std::optional<std::string_view> transition_schema;
   std::optional<std::string_view> transition_name;
   std::optional<std::int32_t> max_failures;
@@ -184,6 +186,7 @@ attach_request read_attach_request(const arguments& given) {
     Oid const function = DatumGetObjectId(given.datum(arg_transition, "transition"));
     check_transition(function, request.relation.owner);
     named_object const transition = name_of_function(function);
+    request.transition = function;
     request.transition_schema = transition.schema;
     request.transition_name = transition.name;
   }
@@ -246,6 +249,7 @@ Datum attach_source(FunctionCallInfo fcinfo) {
                     (message_text<128>() << "at most " << sources_max << " sources can be attached").view());
     }
     if (!write_attached(request)) refuse_attached(request.kind);
+    if (request.transition_name) legacy_transition::check_attachment(request.transition, *source_of(request.kind));
     // The script of another extension attaches its source again at a restore, so that is no operator's act.
     if (creating_extension) return;
     audit({"attach", request.kind, {}, {}, {}, attached_json(named, request.transition_name)});
