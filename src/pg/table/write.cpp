@@ -23,11 +23,18 @@ bool has_only(TupleDesc descriptor, int columns) {
   return true;
 }
 
+// The trigger that converts rows of old dumps never applies to a row that this library writes.
+bool has_relevant_triggers(const TriggerDesc* triggers) {
+  if (triggers == nullptr) return false;
+  return triggers->numtriggers != 1 || strcmp(triggers->triggers[0].tgname, "ql3_convert_restored") != 0;
+}
+
 // Is writing the heap and its btree indexes all that a write does?
 bool is_plain_table(Relation table, int columns) {
   return !always_by_statement && table->rd_rel->relkind == RELKIND_RELATION &&
-         table->rd_rel->relam == HEAP_TABLE_AM_OID && table->trigdesc == nullptr && table->rd_rules == nullptr &&
-         !table->rd_rel->relrowsecurity && !table->rd_rel->relispartition && has_only(table->rd_att, columns);
+         table->rd_rel->relam == HEAP_TABLE_AM_OID && !has_relevant_triggers(table->trigdesc) &&
+         table->rd_rules == nullptr && !table->rd_rel->relrowsecurity && !table->rd_rel->relispartition &&
+         has_only(table->rd_att, columns);
 }
 
 // The row after these changes; `before` is absent for a new one, where what is not set is NULL.
