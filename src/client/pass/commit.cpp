@@ -163,6 +163,11 @@ void Pass::conclude(std::vector<Judged*> some) {
   } catch (const StoreError& error) {
     if (!may_be_about_one(error)) throw;
     if (some.size() == 1) {
+      std::string& evidence = some[0]->decision.evidence;
+      if (error.code() == StoreCode::bad_text && evidence != ascii_text(evidence)) {
+        evidence = ascii_text(evidence);  // the database's encoding lacks one of its characters
+        return conclude(some);
+      }
       some[0]->decision = after_refusal(error.what());
     } else {
       for (Judged* const one : some) conclude({one});
