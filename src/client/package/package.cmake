@@ -8,11 +8,15 @@ list(APPEND ql3_headers core/dispatch.hpp core/state.hpp core/words.hpp)
 set(ql3_package ${CMAKE_CURRENT_LIST_DIR})
 set(ql3_generated ${CMAKE_BINARY_DIR}/package)
 
+# The number in the soname. Increase it, and rename the Debian package, in every release that changes a
+# struct layout, a vtable or an enum value in the installed headers.
+set(ql3_abi_version 2)
+
 add_library(libql3 SHARED $<TARGET_OBJECTS:ql3client> $<TARGET_OBJECTS:ql3core>)
 add_library(ql3::ql3 ALIAS libql3)
 set_target_properties(libql3 PROPERTIES
     OUTPUT_NAME ql3 EXPORT_NAME ql3 LINKER_LANGUAGE CXX
-    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
+    VERSION ${ql3_abi_version}.${PROJECT_VERSION} SOVERSION ${ql3_abi_version}
     LINK_DEPENDS ${ql3_package}/exports.map)
 target_link_libraries(libql3 PRIVATE ql3_options ${ql3client_libraries})
 target_link_options(libql3 PRIVATE -Wl,--version-script=${ql3_package}/exports.map)
@@ -37,8 +41,12 @@ install(FILES ${ql3_package}/ql3Config.cmake ${ql3_generated}/ql3ConfigVersion.c
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/ql3)
 install(FILES ${ql3_generated}/ql3.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(FILES ${ql3_generated}/version.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/ql3)
+# Created here, so that it does not belong to root after `sudo make install`.
+file(TOUCH ${ql3_generated}/headers.lock)
 # A name like "client/probe.hpp" could be a file of the embedder's: installed, it is "ql3/probe.hpp".
 install(CODE "
+  # Concurrent installations share the rewritten headers.
+  file(LOCK ${ql3_generated}/headers.lock)
   foreach(header ${ql3_headers})
     file(READ ${CMAKE_SOURCE_DIR}/src/\${header} text)
     string(REPLACE \"#include \\\"client/\" \"#include \\\"ql3/\" text \"\${text}\")
