@@ -1,7 +1,9 @@
 # ql3: the extension through PGXS (extension.mk), the client through CMake, both driven from here.
-# `make help` lists the targets. PG_CONFIG chooses the server to build for.
+# `make help` lists the targets. PG_CONFIG chooses the server to build for. DEV=1 compiles one object per source,
+# with full debug information: the first build is slower, and rebuilds are faster.
 
-PG_CONFIG ?= $(firstword $(wildcard /usr/lib/postgresql/15/bin/pg_config) pg_config)
+# Evaluated at each use, because `make deps` may install the server.
+PG_CONFIG ?= $(shell test/tools/find-pg-config)
 PREFIX ?= /usr/local
 JOBS ?= $(shell nproc)
 SAN ?=
@@ -11,10 +13,14 @@ parallel = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(JOBS))
 again = $(MAKE) --no-print-directory
 extension = $(again) -f extension.mk PG_CONFIG='$(PG_CONFIG)' SAN='$(SAN)'
 
-all: extension client ## build extension and client (default)
+all: ## build extension and client (default)
+	+@$(again) $(parallel) extension client
 
-extension: ## build the extension
-	@command -v '$(PG_CONFIG)' >/dev/null || { echo 'no $(PG_CONFIG): run "make deps" or set PG_CONFIG' >&2; exit 1; }
+have-server:
+	@test -e "$$('$(PG_CONFIG)' --includedir-server 2>/dev/null)/postgres.h" || { \
+		echo 'PostgreSQL server headers not found (PG_CONFIG="$(PG_CONFIG)"): run "make deps" or set PG_CONFIG' >&2; exit 1; }
+
+extension: have-server ## build the extension
 	+@$(extension) $(parallel) all
 
 client: ## build libql3 and the program ql3
@@ -24,12 +30,9 @@ client: ## build libql3 and the program ql3
 units: client ## build the unit tests
 	@cmake --build build --parallel $(JOBS) --target units
 
-# Sources as test/checkers/unify joined them are known to the second call only.
 checkers = $(again) -f test/checkers/rules.mk PG_CONFIG='$(PG_CONFIG)' $(parallel)
-unified: deps-check
-	+@$(checkers) clang
 
-sanitized: pgroot unified ## extension, client and unit tests with Address- and UBSanitizer, client with ThreadSanitizer
+sanitized: deps-check pgroot ## extension, client and unit tests with Address- and UBSanitizer, client with ThreadSanitizer
 	+@$(checkers) KIND=address sanitized
 	+@$(checkers) KIND=thread sanitized
 
@@ -41,11 +44,25 @@ install-extension: extension
 install-client: client
 	@DESTDIR='$(DESTDIR)' cmake --install build --prefix '$(PREFIX)'
 
+uninstall: uninstall-extension uninstall-client ## remove the installed files (honours DESTDIR and PREFIX)
+
+uninstall-extension: have-server
+	+@$(extension) uninstall DESTDIR='$(DESTDIR)'
+
+uninstall-client: client
+	@test/tools/uninstall-client build '$(DESTDIR)$(PREFIX)'
+
 deps: ## install what is missing of deps.txt with apt-get (sudo when not root)
 	@test/tools/install-deps deps.txt
 
-deps-check: deps ## install what only tests need: test/deps.txt, and packages of npm under build/node
+deps-check: deps ## install what `make check` needs: test/deps.txt
 	@test/tools/install-deps test/deps.txt
+
+deps-lint: deps-check ## install the formatter and the linters: test/deps-lint.txt
+	@test/tools/install-deps test/deps-lint.txt
+
+deps-world: deps-lint ## install what all other tests need: test/deps-world.txt, and npm packages under build/
+	@test/tools/install-deps test/deps-world.txt
 	@test/tools/install-node-modules build/node examples/node
 	@test/tools/install-node-modules build/node-containerfile test/package/node
 
@@ -68,7 +85,7 @@ errors: ## write docs/errors.md from the sources
 pages: pgroot errors ## write into docs/ what the catalog says of functions, and what its commands print
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/docs --write
 
-format: deps-check ## lay the C++ sources out as .clang-format says
+format: deps-lint ## lay the C++ sources out as .clang-format says
 	@find src demo examples test -name '*.[ch]pp' -print0 | xargs -0 -n 16 -P $(JOBS) clang-format -i
 
 html: ## the documentation as a static site, in build/html
@@ -77,7 +94,7 @@ html: ## the documentation as a static site, in build/html
 # A second make, because the first has read its files before deps made the tools they ask for. Who has not built anything yet
 # gets the programs of the demo sooner.
 demo-programs: deps
-	+@if [ -e build/configured ]; then $(again) $(parallel) pgroot; else $(checkers) demo; fi
+	+@if [ -e build/configured ]; then $(again) $(parallel) pgroot; else $(checkers) KIND=unoptimized demo; fi
 
 # Where npm or PyPI can't be reached, install-queues says so.
 demo: demo-programs ## a worker of a real queue is killed; its jobs run again in seconds
@@ -92,45 +109,53 @@ demo-picture: demo-programs ## docs/demo.svg, the picture in README, from a run 
 demo-fleet: demo-programs ## sixty processes, and supervisors that die and freeze too
 	@demo/run
 
-demo-switchover: demo-programs ## the incident re-enacted: a switchover that is never sent twice
+demo-switchover: demo-programs ## a switchover request that is never sent twice
 	@demo/switchover/run
 
 # Programs that only tests ask, unpacked and not installed: from Debian's packages, and real queues from their own registries.
-tools: deps-check
+tools: deps-world
 	@test/tools/unpack-tools build/tools
 	@test/tools/install-queues build/queues
 
 # The two gates have the names they have in PostgreSQL's tree.
-check: deps-check ## what one runs all day: static, unit, regress, isolation, quick (3 to 5 minutes)
+check: deps-check ## what one runs all day: static, unit, regress, isolation, quick
 	+@$(again) $(parallel) pgroot units
 	@test/run static unit regress isolation quick
 
-check-world: deps-check ## every test layer, as CI does (half an hour)
-	+@$(again) $(parallel) pgroot units tools sanitized
-	@test/run static lint unit regress isolation t sanitize
+check-world: deps-world ## every test layer, as CI does
+	+@$(again) $(parallel) pgroot units tools
+	@test/run static unit regress isolation t lint sanitize
 
 check-static: pgroot ## static checks of sources and exported symbols
-check-lint: deps-check ## clang, clang-tidy and cppcheck
-check-unit: pgroot units ## GoogleTest units
+check-lint: deps-lint ## clang, clang-tidy, cppcheck, ruff, mypy, shellcheck and actionlint
+check-unit: deps-check pgroot units ## GoogleTest units
 check-regress: pgroot ## pg_regress topics
 check-isolation: pgroot ## isolation specs
 check-quick: deps-check pgroot ## those executable tests that test/quick names
-check-t: deps-check pgroot tools ## the executable tests of test/t
+check-t: deps-world pgroot tools ## the executable tests of test/t
 check-sanitize: sanitized ## units and regression suite under sanitizers (QL3_STRESS=full: program and isolation too)
 check-valgrind: pgroot ## some regression topics with the server under valgrind (TOPICS="claim settle")
 check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind: check-%:
 	@test/run $*
 
-# Needs root, mmdebstrap, unshare and a mirror of Debian; a gigabyte a root. KEEP=1 keeps the roots for the next run.
 MAJORS ?=
-check-matrix: ## the suites on PostgreSQL 13, 15, 17, 18 in throw-away roots, and pg_upgrade (MAJORS="13 17")
+check-matrix: deps-check ## the extension on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
+	@test/matrix/majors $(MAJORS)
+
+# Needs root, mmdebstrap, unshare and a mirror of Debian; a gigabyte a root. KEEP=1 keeps the roots for the next run.
+check-debian: ## the same and the unit tests with the servers and compilers of four Debian releases (MAJORS="13 17")
 	@test/matrix/run $(MAJORS)
+
+# The tests create roles and need particular settings, so they get a temporary cluster instead of the running one.
+installcheck: ## regression and isolation tests of the installed extension, in a temporary cluster
+	@test/tools/installed '$(PG_CONFIG)' build/installed
+	@QL3_INSTALLED=build/installed test/run regress isolation
 
 check-installed: ## regression, isolation, documentation and switchover demo on the system's server, extension and program
 	@test/tools/installed '$(PG_CONFIG)' build/installed
 	@QL3_INSTALLED=build/installed test/run regress isolation installed
 
-# Needs what check-matrix needs, and two gigabytes. KEEP=1 keeps roots and packages.
+# Needs what check-debian needs, and two gigabytes. KEEP=1 keeps roots and packages.
 check-package: dist ## Debian packages of HEAD on bare roots: build, rebuild, lintian, install, use, upgrade, purge
 	@test/package/run
 
@@ -153,10 +178,16 @@ release: ## name VERSION everywhere, test it, and say what comes next (VERSION=1
 SCALE ?= small
 SCENES ?=
 EXTRA ?=
-bench: deps-check ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
+bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
 	+@$(again) $(parallel) pgroot
 	@test/bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
 		$(if $(filter full,$(SCALE)),--out docs/performance --document docs/performance.md,--out build/bench)
+	+@$(if $(SCENES),,$(again) bench-standalone)
+
+BENCHMARKS ?=
+bench-standalone: deps-world ## only test/bench/standalone/*, compared with the previous release (BENCHMARKS="NAME ...")
+	+@$(again) $(parallel) pgroot tools
+	@PG_CONFIG='$(PG_CONFIG)' test/bench/run-standalone $(BENCHMARKS)
 
 # Not in `make check-world`, which replays each target's corpus with the compiler at hand. SECONDS is for each target.
 SECONDS ?= 60
@@ -167,11 +198,12 @@ fuzz: ## libFuzzer (clang) on every parser, SECONDS each
 	@test/fuzz/run build/fuzzing/fuzz $(SECONDS)
 
 clean: ## remove everything that was built
-	rm -rf build ql3.so
+	rm -rf build ql3.so ql3*--1.0.0--1.1.0.sql
 
 help: ## this list
 	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1\t\2/p' Makefile | expand -t 18
 
-.PHONY: all extension client units unified sanitized install install-extension install-client deps deps-check pgroot server-copy contract errors pages format html demo demo-programs demo-picture \
+.PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
+	have-server uninstall uninstall-extension uninstall-client deps-lint deps-world installcheck check-debian bench-standalone \
 	check-matrix check-installed check-package dist release bench fuzz tools clean help

@@ -5,14 +5,26 @@ EXTENSION = ql3 ql3_ledger
 MODULE_big = ql3
 DATA_built = $(EXTENSION:%=%--1.0.0--1.1.0.sql)
 DATA = $(filter-out $(DATA_built),$(wildcard ql3--*.sql ql3_ledger--*.sql))
-SOURCES = $(wildcard src/core/*.cpp src/pg/*.cpp src/pg/*/*.cpp)
-OBJS = $(SOURCES:%.cpp=build/extension/%.o)
+SOURCES := $(sort $(shell find src/core src/pg -name '*.cpp'))
+
+ifndef PG_CONFIG
+PG_CONFIG := $(shell test/tools/find-pg-config)
+endif
+
+# Sources are compiled in a few large units, unless DEV=1 is set or Python is missing.
+unity := $(if $(filter 1,$(DEV)),,$(if $(shell command -v python3),yes))
+# $(call units,NAME,SOURCES): the files to compile.
+units = $(if $(unity),$(or $(shell test/tools/unity build/unity/$1 $2),$(error test/tools/unity failed)),$2)
+# The test modules below replace these two objects.
+replaceable = src/pg/module.cpp src/pg/session/contract.cpp
+UNITS := $(call units,extension,$(filter-out $(replaceable),$(SOURCES))) $(replaceable)
+OBJS = $(UNITS:%.cpp=build/extension/%.o)
 
 # The server's headers are not ours to warn about: -isystem.
 PG_CPPFLAGS = -Isrc -isystem $(shell $(PG_CONFIG) --includedir-server)
 # -Wno-register: the headers of 15 and earlier still say `register`. COPT is what a package builder adds; PGXS gives it to C only.
 PG_CXXFLAGS = -std=c++20 -fvisibility=hidden -fvisibility-inlines-hidden -Wextra -Wconversion -Wno-register \
-	$(if $(CI),-Werror) $(SAN) $(COPT)
+	$(if $(unity),-Wno-subobject-linkage )$(if $(CI),-Werror) $(SAN) $(COPT)
 SHLIB_LINK = -lstdc++ -Wl,--version-script=src/pg/exports.map $(SAN)
 
 # No bitcode: the JIT inlines only small C functions; ours are C++ behind an error boundary, so it
@@ -22,15 +34,26 @@ override with_llvm = no
 PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
 
+# PGXS names the compilers that built the server, which may not exist on this machine.
+ifeq ($(shell command -v $(firstword $(CC))),)
+CC = cc
+endif
+ifeq ($(shell command -v $(firstword $(CXX))),)
+CXX = c++
+endif
+
 ifneq ($(shell command -v ccache),)
 ifeq ($(findstring ccache,$(CXX)),)
 CXX := ccache $(CXX)
 endif
 endif
 
+# These follow the server's flags and override them. -g1 is enough for backtraces; packagers pass -g in COPT.
+UNITY_FLAGS ?= $(if $(filter -g%,$(COPT)),-g,-g1)
+
 # PGXS on Debian knows no header dependencies, and objects outside src/ keep the sources clean. The
 # flags file makes a change of compiler or flags rebuild everything.
-compile = $(CXX) $(CXXFLAGS) $(CPPFLAGS)
+compile = $(CXX) $(CXXFLAGS) $(CPPFLAGS)$(if $(unity), $(UNITY_FLAGS))
 build/extension/flags: force
 	@mkdir -p $(@D)
 	@echo '$(compile)' | cmp -s - $@ || echo '$(compile)' >$@
@@ -45,6 +68,8 @@ $(shlib): src/pg/exports.map
 # An update script is joined from one file per subject.
 %--1.0.0--1.1.0.sql: $(wildcard src/sql/*/1.1.0 src/sql/*/1.1.0/*.sql)
 	@cat $(sort $(wildcard src/sql/$*/1.1.0/*.sql)) >$@
+
+update-scripts: $(DATA_built)
 
 # The module that tortures the boundary (test/t/boundary). `make pgroot` alone installs it, into build/pgroot.
 torture = build/torture/ql3_torture.so
@@ -73,4 +98,4 @@ next: $(next)
 
 -include $(OBJS:.o=.d) $(TORTURE_OBJS:.o=.d)
 
-.PHONY: force install-torture next
+.PHONY: force update-scripts install-torture next

@@ -1,13 +1,15 @@
-# Everything once more for the checkers: joined to few translation units (test/checkers/unify), so that headers
-# are read once, and compiled by clang, read by clang-tidy, or built with sanitizers. The Makefile calls this file.
+# Additional builds: with clang, clang-tidy, cppcheck or sanitizers, and unoptimized for the demo.
+# All use the large translation units of test/tools/unity. The Makefile and test/run call this file.
 
-PG_CONFIG ?= pg_config
+ifndef PG_CONFIG
+PG_CONFIG := $(shell test/tools/find-pg-config)
+endif
 CXX ?= g++
 CLANG ?= clang++
 unified = build/unified
 parts = core client cli pg test-core test-client
 version := $(shell sed -nE "s/^default_version *= *'(.*)'.*/\1/p" ql3.control)
-views := $(shell sed -nE 's/^CREATE VIEW ql3[.]([a-z_]+).*/,\1/p' ql3--1.0.0.sql | tr -d '\n'),
+views := $(shell test/tools/view-names)
 
 # Headers of the server and of libraries are not ours to warn about.
 language = -std=c++20 -Isrc -Itest/unit -isystem $(shell $(PG_CONFIG) --includedir-server) \
@@ -16,40 +18,48 @@ language = -std=c++20 -Isrc -Itest/unit -isystem $(shell $(PG_CONFIG) --included
 # A count is an int here as it is in the server; an index made of one is no finding.
 warnings = -Wall -Wextra -Wconversion -Wno-sign-conversion
 
-sources = $(wildcard $(if $(filter test-%,$1),$(1:test-%=test/unit/%_*_test.cpp),src/$1/*.cpp src/$1/*/*.cpp))
+find = $(shell find $1 -name '$2')
+sources.core = $(call find,src/core,*.cpp)
+sources.client = $(call find,src/client,*.cpp)
+sources.cli = $(call find,src/cli,*.cpp)
+sources.pg = $(call find,src/pg,*.cpp)
+sources.test-core = $(call find,test/unit,core_*_test.cpp)
+sources.test-client = $(filter-out $(sources.test-core) $(call find,test/unit,cli_*),$(call find,test/unit,*_test.cpp))
+inputs := $(call find,src test/unit,*.[ch]pp) test/checkers/rules.mk
 
-# Clang's warnings are errors: -Werror would keep the other units from being looked at.
-$(parts:%=$(unified)/%.done): $(unified)/%.done: test/checkers/unify $(wildcard src/*/*.?pp src/*/*/*.?pp test/unit/*.?pp) test/checkers/rules.mk
+all_units := $(foreach part,$(parts),\
+	$(or $(shell test/tools/unity $(unified)/$(part) $(sources.$(part))),$(error test/tools/unity failed)))
+# $(call outputs,PARTS,PATTERN): one file name for each unit of these parts.
+outputs = $(patsubst $(unified)/%.cpp,$2,$(filter $(addprefix $(unified)/,$(addsuffix -%,$1)),$(all_units)))
+
+clang: $(call outputs,$(parts),build/clang/%.done)
+build/clang/%.done: $(unified)/%.cpp $(inputs)
+	@mkdir -p $(@D)
 	@echo 'CLANG $*'
-	@test/checkers/unify $(unified) $* $(call sources,$*) -- $(CLANG) -ferror-limit=0 $(language) $(warnings)
+	@$(CLANG) $(language) $(warnings) -Werror -fsyntax-only $<
 	@touch $@
-
-clang: $(parts:%=$(unified)/%.done)
 
 # The same units with another compiler: CXX=g++-11.
-other = $(patsubst $(unified)/%.cpp,build/other/$(CXX)/%.done,$(wildcard $(unified)/*.cpp))
-$(other): build/other/$(CXX)/%.done: $(unified)/%.cpp
+other: $(call outputs,$(parts),build/other/$(CXX)/%.done)
+build/other/$(CXX)/%.done: $(unified)/%.cpp $(inputs)
 	@mkdir -p $(@D)
-	@$(CXX) $(language) $(warnings) -Werror -O1 -fPIC -c -o /dev/null $<
+	@$(CXX) $(language) $(warnings) -Wno-subobject-linkage -Werror -O1 -fPIC -c -o /dev/null $<
 	@touch $@
-other: $(other)
 
 # JSON and the command line are templates that clang-tidy reads for minutes: client and program in the long form only.
-# Of a unit's file, sources are known only when clang has joined them: what follows is called anew after `clang`.
-tidied = $(patsubst $(unified)/%.cpp,build/tidy/%.done,$(filter-out $(unified)/test-% $(if $(QL3_STRESS),,$(unified)/cli-% $(unified)/client-%),\
-	$(wildcard $(unified)/*.cpp)))
-build/tidy/%.done: $(unified)/%.cpp .clang-tidy $(wildcard src/*/*.?pp)
+tidy: $(call outputs,core pg $(if $(QL3_STRESS),client cli),build/tidy/%.done)
+build/tidy/%.done: $(unified)/%.cpp .clang-tidy $(inputs)
 	@mkdir -p $(@D)
 	@echo 'TIDY $*'
 	@clang-tidy --quiet --warnings-as-errors='*' $< -- $(language) $(warnings) 2>build/tidy/$*.log || \
 		{ cat build/tidy/$*.log >&2; exit 1; }
 	@touch $@
 
-tidy: $(tidied)
-
-cppcheck:
+cppcheck: build/cppcheck.done
+build/cppcheck.done: $(inputs)
 	@cppcheck --quiet --std=c++20 --language=c++ --enable=warning,performance,portability --inline-suppr \
 		--suppress=passedByValue --error-exitcode=1 -Isrc src
+	@touch $@
 
 # KIND=address: AddressSanitizer and UBSanitizer, of everything. KIND=thread: ThreadSanitizer, of what has threads.
 KIND ?= address
@@ -57,9 +67,9 @@ KIND ?= address
 sanitize.address = -fsanitize=address,undefined -fno-wrapv -DUSE_ASSERT_CHECKING=1
 sanitize.thread = -fsanitize=thread
 out = build/$(KIND)
-compile = $(CXX) $(language) -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
+compile = $(CXX) $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
 libraries = -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
-objects = $(patsubst $(unified)/%.cpp,$(out)/%.o,$(wildcard $(1:%=$(unified)/%-*.cpp)))
+objects = $(call outputs,$1,$(out)/%.o)
 
 $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk
 	@mkdir -p $(@D)
@@ -78,27 +88,19 @@ $(out)/ql3.so: $(call objects,core pg)
 # The program takes as long to compile as all the rest: in the long form only.
 sanitized: $(out)/bin/unit $(if $(filter address,$(KIND)),$(out)/ql3.so) $(if $(QL3_STRESS),$(out)/bin/ql3)
 
-# For the first look at a tree that nobody has built yet: extension, program and the demo's worker at their usual places, in a
-# quarter of the time, because they are joined and not optimized. `make` builds them anew.
-joined = build/joined
-$(joined)/%.done: test/checkers/unify $(wildcard src/*/*.?pp src/*/*/*.?pp)
-	@echo 'CXX src/$*/*.cpp'
-	@rm -f $(joined)/$*-*.o
-	@test/checkers/unify $(joined) $* $(call sources,$*) -- $(CXX) $(language) -w -O0 -fPIC -fvisibility=hidden -c
-	@touch $@
-build/bin/ql3: $(joined)/cli.done $(joined)/client.done $(joined)/core.done
-	@mkdir -p $(@D)
-	@$(CXX) -o $@ $(^:.done=-*.o) $(libraries) -lprometheus-cpp-pull -lprometheus-cpp-core -lncursesw -ltinfo
+# KIND=unoptimized, for `make demo` in a tree that has not been built: the extension, the CLI and the demo's worker
+# in their usual places. A later `make` replaces them.
+build/bin/ql3: $(out)/bin/ql3
+	@install -D $< $@
 	@mkdir -p build/share/ql3 && ln -sfn ../../../queues build/share/ql3/queues
 build/bin/ql3_demo_worker: demo/worker.cpp
 	@mkdir -p $(@D)
 	@$(CXX) $(language) -o $@ $< -lpq
-$(joined)/ql3.so: $(joined)/pg.done $(joined)/core.done
-	@$(CXX) -shared -Wl,--version-script=src/pg/exports.map -o $@ $(^:.done=-*.o)
-demo: build/bin/ql3 build/bin/ql3_demo_worker $(joined)/ql3.so
+demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
 	@test/tools/make-pgroot '$(PG_CONFIG)' build/pgroot
+	@$(MAKE) -s -f extension.mk PG_CONFIG='$(PG_CONFIG)' update-scripts
 	@install -m 644 ql3*.control ql3*--*.sql "build/pgroot$$($(PG_CONFIG) --sharedir)/extension"
-	@install $(joined)/ql3.so "build/pgroot$$($(PG_CONFIG) --pkglibdir)"
+	@install $(out)/ql3.so "build/pgroot$$($(PG_CONFIG) --pkglibdir)"
 
 -include $(wildcard $(out)/*.d)
 
