@@ -1,40 +1,303 @@
--- pg-boss 12 (https://pgboss.io), from its schema 44 on. By itself it waits 15 minutes for a worker that died.
--- A job doesn't say who works on it, so a trigger notes the connection's application_name in `output`, which is free until the
--- job ends. pg-boss gives each process such a name of its own, and lists them in its table `instance`: choose none yourself.
--- Undo: DROP TRIGGER IF EXISTS ql3_taken ON pgboss.job;
--- Undo: DROP FUNCTION IF EXISTS pgboss.ql3_taken();
--- Undo: DROP VIEW IF EXISTS pgboss.ql3_lost;
--- Undo: DROP FUNCTION IF EXISTS pgboss.ql3_put_back(text,text,timestamptz,text,jsonb);
--- Undo: DROP INDEX IF EXISTS pgboss.ql3_active;
-BEGIN; SET LOCAL search_path = pg_catalog, pg_temp;
-SELECT ql3.ql3_run_as_owner('pgboss.job', $preset$
-DO $$ BEGIN
-  PERFORM name, state, started_on, heartbeat_on, retry_count, output, expire_seconds FROM pgboss.job LIMIT 0;
-  PERFORM host, pid, application_name FROM pgboss.instance LIMIT 0;
-EXCEPTION WHEN undefined_table OR undefined_column THEN RAISE 'no pg-boss that this preset knows (12, schema 44 to 48): %', SQLERRM;
-END $$;
+-- Preset for pg-boss (https://pgboss.io). Print its SQL with: ql3 attach --preset pg-boss --dry-run
+--
+-- The index's condition on started_on keeps pg-boss's own statements from choosing it.
+--
+-- Revision: 2
+-- Releases: pg-boss 10, 11 and 12
+-- Schema: pgboss
+-- Table: job
+-- Columns: job name state started_on retry_count retry_limit start_after output dead_letter
+-- Columns: queue name
+-- Columns: version version
+-- Records: ql3_pg_boss_attempts
+-- View: ql3_lost
+-- Transition: ql3_put_back
+-- Index: ql3_started (started_on, id)
+-- Index: WHERE state OPERATOR(pg_catalog.=) 'active' AND started_on OPERATOR(pg_catalog.>) 'epoch'
 
-CREATE FUNCTION pgboss.ql3_taken() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_temp AS $$ BEGIN
-  IF coalesce(jsonb_typeof(NEW.output), 'object') = 'object' THEN
-    NEW.output := coalesce(NEW.output, '{}') || jsonb_build_object('worker', current_setting('application_name'));
+-- Section: notes
+-- Worker identity: pg-boss 12.36 and later records it, if you leave application_name unset. With an
+-- older release, or with your own pool (option `db`), give pg-boss or that pool this option:
+--   application_name: `${os.hostname()}:${process.pid}`
+-- Or start each worker with "ql3 run --tag-url DATABASE_URL -- COMMAND".
+-- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
+-- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
+-- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after
+-- heartbeatSeconds without a heartbeat. Raise them above your longest job.
+-- Limitation: a job belongs to the process that fetched it. If that process hands the job to
+-- another one and exits, the job is requeued.
+
+-- Section: check
+DO $$
+DECLARE
+  schema_version integer;
+BEGIN
+  IF (SELECT pg_get_userbyid(relowner) = current_user
+        FROM pg_class WHERE oid = to_regclass('@schema@.version')) THEN
+    SELECT max(version::integer) INTO schema_version FROM @schema@.version;
   END IF;
-  RETURN NEW;
+  IF schema_version < 21 THEN
+    RAISE 'pg-boss 9 or older is not a release that this preset knows (@releases@)';
+  ELSIF schema_version > 48 THEN
+    RAISE WARNING 'this pg-boss is newer than 12.40, the last release tested with this preset';
+  END IF;
 END $$;
-CREATE TRIGGER ql3_taken BEFORE UPDATE ON pgboss.job FOR EACH ROW
-  WHEN (NEW.state = 'active' AND OLD.state <> 'active') EXECUTE FUNCTION pgboss.ql3_taken();
-CREATE INDEX IF NOT EXISTS ql3_active ON pgboss.job (heartbeat_on, id) WHERE state = 'active';
-CREATE VIEW pgboss.ql3_lost AS
-SELECT j.id, j.retry_count AS run_id, j.state AS status, j.created_on AS created_at, j.heartbeat_on AS lost_at,
-       w.host, w.pid, j.started_on AS started_at, j.name AS queue
-  FROM pgboss.job AS j LEFT JOIN LATERAL (SELECT min(host) AS host, min(pid) AS pid FROM pgboss.instance
-       WHERE application_name = j.output ->> 'worker' HAVING count(*) = 1) AS w ON true
- WHERE j.state = 'active' AND j.heartbeat_on <= statement_timestamp() - interval '10 s' AND j.started_on > 'epoch';
 
--- Sets the clock of the job back: pg-boss then expires it within a minute, with its own retries, backoff and dead letters.
-CREATE FUNCTION pgboss.ql3_put_back(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE sql AS $$
-  UPDATE pgboss.job SET started_on = 'epoch' WHERE id = judged_id::uuid AND state = 'active' AND started_on > 'epoch'
-     AND retry_count = judged_run::int AND heartbeat_on = judged_lost_at RETURNING true $$;
-$preset$);
-SELECT ql3.ql3_attach_source('pg_boss', 'pgboss.ql3_lost', 'pgboss.ql3_put_back(text,text,timestamptz,text,jsonb)');
-COMMIT;
+-- Section: install
+-- Include: incarnation
+
+-- Include: deaths
+
+-- Include: names
+
+-- The worker of each attempt. pg-boss's job table has no column for it.
+CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+  job_id      uuid,
+  started_on  timestamptz,
+  queue       text,
+  host        text,
+  pid         integer,
+  incarnation text COLLATE "C",
+  PRIMARY KEY (job_id, started_on, queue)
+);
+
+-- Include: ownership
+
+CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
+SELECT a.ctid AS location
+  FROM @schema@.@prefix@_attempts AS a
+ WHERE NOT EXISTS (SELECT FROM @table@ AS j
+                    WHERE j.id = a.job_id AND j.started_on = a.started_on
+                      AND j.state = 'active' AND j.started_on > 'epoch');
+
+-- Include: attempts
+
+-- The process behind an application_name. From 12.36, pg-boss names its pool after the ID of its
+-- row in the table instance. Any other name must be HOST:PID, and must agree with that table.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_find_worker(
+  client_name text, OUT host text, OUT pid integer)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  own_name constant text := split_part(client_name, ' - ', 1);
+  registered record;
+BEGIN
+  SELECT w.host, w.pid INTO host, pid FROM @schema@.@prefix@_parse_name(client_name) AS w;
+  PERFORM FROM pg_class
+    WHERE oid = to_regclass('@schema@.instance') AND pg_get_userbyid(relowner) = current_user;
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  SELECT min(i.host) AS host, min(i.pid) AS pid, count(DISTINCT (i.host, i.pid)) AS processes
+    INTO registered
+    FROM @schema@.instance AS i
+   WHERE split_part(i.application_name, ' - ', 1) = own_name;
+  IF own_name LIKE 'pgboss:%' AND registered.processes = 1 THEN
+    host := registered.host;
+    pid := registered.pid;
+  ELSIF registered.processes > 1 OR registered.pid <> pid THEN
+    host := NULL;
+    pid := NULL;
+  END IF;
+EXCEPTION WHEN undefined_column THEN
+  NULL;  -- Fetches must survive a migration of that table.
+END $$;
+
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  -- {application_name, host, pid, incarnation}, cached in the session until the name changes
+  worker text[] := nullif(current_setting('@cache@', true), '');
+BEGIN
+  IF worker[1] IS DISTINCT FROM current_setting('application_name') THEN
+    SELECT ARRAY[current_setting('application_name'), host, pid::text,
+                 @schema@.@prefix@_incarnation()]
+      INTO worker
+      FROM @schema@.@prefix@_find_worker(@schema@.@prefix@_client_name());
+    PERFORM set_config('@cache@', worker::text, false);
+  END IF;
+  INSERT INTO @schema@.@prefix@_attempts
+  VALUES (NEW.id, NEW.started_on, NEW.name, worker[2], worker[3]::integer, worker[4])
+      ON CONFLICT (job_id, started_on, queue) DO UPDATE
+     SET host = excluded.host, pid = excluded.pid, incarnation = excluded.incarnation;
+  IF random() < 1.0 / 128 THEN
+    PERFORM @schema@.@prefix@_prune();
+  END IF;
+  RETURN NULL;
+END $$;
+
+DROP TRIGGER IF EXISTS ql3_taken ON @table@;
+CREATE TRIGGER ql3_taken AFTER UPDATE OF started_on ON @table@
+  FOR EACH ROW WHEN (OLD.state <> 'active' AND NEW.started_on IS NOT NULL)
+  EXECUTE FUNCTION @schema@.@prefix@_taken();
+
+-- Include: truncate
+
+-- Revision 1 kept the worker's name in the job's output.
+INSERT INTO @schema@.@prefix@_attempts
+SELECT j.id, j.started_on, j.name, w.host, w.pid
+  FROM (SELECT output ->> 'worker' AS client_name, array_agg(id) AS ids,
+               array_agg(started_on) AS starts, array_agg(name) AS names
+          FROM @table@
+         WHERE state = 'active' AND started_on > 'epoch'
+           AND to_regprocedure('@schema@.ql3_taken()') IS NOT NULL
+         GROUP BY 1) AS active,
+       @schema@.@prefix@_find_worker(active.client_name) AS w,
+       unnest(active.ids, active.starts, active.names) AS j (id, started_on, name)
+    ON CONFLICT DO NOTHING;
+DROP FUNCTION IF EXISTS @schema@.ql3_taken();
+DROP INDEX IF EXISTS @schema@.ql3_active;
+
+-- Running jobs. An application can use one ID in several queues, but a source must not list an ID
+-- twice, so such jobs are listed one after another.
+CREATE OR REPLACE VIEW @source@ AS
+SELECT j.id,
+       j.retry_count AS run_id,
+       j.state AS status,
+       j.created_on AS created_at,
+       j.started_on AS lost_at,
+       a.host,
+       a.pid,
+       j.started_on AS started_at,
+       j.name AS queue,
+       NULL::text AS worker_name,
+       a.incarnation,
+       i.incarnation_state,
+       i.incarnation_status
+  FROM @table@ AS j
+  LEFT JOIN @schema@.@prefix@_attempts AS a
+         ON a.job_id = j.id AND a.started_on = j.started_on AND a.queue = j.name
+  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.state = 'active' AND j.started_on > 'epoch'
+   AND NOT EXISTS (SELECT FROM @schema@.@prefix@_attempts AS twin
+                    WHERE twin.job_id = j.id AND twin.queue < j.name
+                      AND (SELECT state = 'active' FROM @table@
+                            WHERE name = twin.queue AND id = j.id));
+
+-- Copies a failed job to its dead letter queue, with the columns that the installed release sets.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_dead_letter(job jsonb, schema_version integer)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  queue jsonb;
+  letter jsonb;
+BEGIN
+  SELECT to_jsonb(q) INTO queue
+    FROM @schema@.queue AS q
+   WHERE q.name = job ->> 'dead_letter' AND q.name <> job ->> 'name';
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+
+  SELECT jsonb_object_agg(name, value) INTO letter
+    FROM (VALUES
+           -- column, schema versions (25 is release 11.0, 37 is 12.26, 43 is 12.35), value
+           ('name',               '[21,)',   queue -> 'name'),
+           ('data',               '[21,)',   job -> 'data'),
+           ('output',             '[21,43)', job -> 'output'),
+           ('retry_limit',        '[21,25)', job -> 'retry_limit'),
+           ('keep_until',         '[21,25)', to_jsonb((job ->> 'keep_until')::timestamptz
+                                               + ((job ->> 'keep_until')::timestamptz
+                                                  - (job ->> 'start_after')::timestamptz))),
+           ('keep_until',         '[25,)',   to_jsonb(now() + interval '1 second'
+                                               * (queue ->> 'retention_seconds')::integer)),
+           ('retry_limit',        '[25,)',   queue -> 'retry_limit'),
+           ('retry_backoff',      '[25,)',   queue -> 'retry_backoff'),
+           ('retry_delay',        '[25,)',   queue -> 'retry_delay'),
+           ('deletion_seconds',   '[25,)',   queue -> 'deletion_seconds'),
+           ('source_name',        '[25,)',   job -> 'name'),
+           ('source_id',          '[25,)',   job -> 'id'),
+           ('source_created_on',  '[25,)',   job -> 'created_on'),
+           ('source_retry_count', '[25,)',   job -> 'retry_count'),
+           ('expire_seconds',     '[37,)',   queue -> 'expire_seconds'),
+           ('heartbeat_seconds',  '[37,)',   queue -> 'heartbeat_seconds'),
+           ('singleton_key',      '[37,)',   job -> 'singleton_key'),
+           ('priority',           '[38,)',   job -> 'priority'),
+           ('group_id',           '[38,)',   job -> 'group_id'),
+           ('group_tier',         '[38,)',   job -> 'group_tier'),
+           ('source_output',      '[43,)',   job -> 'output'),
+           ('source_root_id',     '[43,)',   coalesce(nullif(job -> 'source_root_id', 'null'),
+                                                      job -> 'id')),
+           ('trace_context',      '[43,)',   job -> 'trace_context')
+         ) AS copied (name, versions, value)
+   WHERE versions::int4range @> schema_version AND job ? name;
+
+  EXECUTE format('INSERT INTO %1$s (%2$s) SELECT %2$s FROM jsonb_populate_record(NULL::%1$s, $1)',
+                 '@schema@.job'::regclass,
+                 (SELECT string_agg(quote_ident(name), ', ') FROM jsonb_object_keys(letter) AS name))
+    USING letter;
+END $$;
+
+-- Retries or fails the job as pg-boss's own expiry does. Columns that only some releases have are
+-- read through JSON.
+CREATE OR REPLACE FUNCTION @transition@(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  schema_version constant integer := (SELECT max(version) FROM @schema@.version);
+  schema_name constant text := (parse_ident('@schema@.job'))[1];
+  reason constant jsonb := jsonb_build_object(
+    'value', jsonb_build_object('message', 'worker died', 'evidence', evidence));
+  job record;
+  death record;
+  backoff double precision;
+  retry_at timestamptz := now();
+BEGIN
+  SELECT * INTO job
+    FROM @table@
+   WHERE id = judged_id::uuid AND state = 'active' AND started_on > 'epoch'
+     AND retry_count = judged_run::integer AND started_on = judged_lost_at
+   ORDER BY name LIMIT 1
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  death := @schema@.@prefix@_count_death(judged_id || '/' || job.name,
+                                         job.retry_count >= job.retry_limit);
+  IF to_jsonb(job) ? 'heartbeat_on' THEN
+    UPDATE @table@ SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
+  END IF;
+
+  IF death.deaths > 1 AND job.retry_backoff THEN
+    backoff := greatest(job.retry_delay, 1) * 2 ^ least(job.retry_count, 15) * (1 + random());
+    retry_at := now() + least(backoff, (to_jsonb(job) ->> 'retry_delay_max')::integer)
+                        * interval '1 second';
+  ELSIF death.deaths > 1 THEN
+    retry_at := now() + job.retry_delay * interval '1 second';
+  END IF;
+
+  IF NOT death.failed THEN
+    BEGIN
+      UPDATE @table@
+         SET state = 'retry',
+             output = reason,
+             start_after = retry_at,
+             keep_until = greatest(keep_until, retry_at + (keep_until - start_after))
+       WHERE name = job.name AND id = job.id;
+      -- pg-boss derives its channel from the schema name as the application spells it.
+      PERFORM pg_notify(
+                'pgboss_' || left(encode(sha224(convert_to(spelling, 'UTF8')), 'hex'), 24), q.name)
+         FROM @schema@.queue AS q, unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling
+        WHERE q.name = job.name AND to_jsonb(q) -> 'notify' = 'true';
+      RETURN true;
+    EXCEPTION WHEN unique_violation THEN
+      NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
+    END;
+  END IF;
+
+  UPDATE @table@
+     SET state = 'failed', output = reason, completed_on = now()
+   WHERE name = job.name AND id = job.id
+  RETURNING * INTO job;
+  PERFORM @schema@.@prefix@_dead_letter(to_jsonb(job), schema_version);
+  RETURN true;
+END $$;
+
+-- Section: remove
+-- Include: remove
+
+DROP FUNCTION IF EXISTS
+  @schema@.@prefix@_find_worker(text),
+  @schema@.@prefix@_dead_letter(jsonb, integer);
+
+-- Revision 1
+DROP FUNCTION IF EXISTS @schema@.ql3_taken();
+DROP INDEX IF EXISTS @schema@.ql3_active;

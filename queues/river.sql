@@ -1,37 +1,153 @@
--- River (https://riverqueue.com), from its migration 4 on. By itself it waits an hour for a worker that died.
--- Its clients are named after their host, which is enough in Kubernetes. Elsewhere each says its process too:
+-- Preset for River (https://riverqueue.com). Print its SQL with: ql3 attach --preset river --dry-run
+--
+-- Revision: 2
+-- Releases: River 0.5 and later
+-- Schema: public
+-- Table: river_job
+-- Columns: river_job state attempt max_attempts attempted_at attempted_by scheduled_at
+-- Columns: river_job finalized_at errors metadata
+-- Records: ql3_river_attempts
+-- View: ql3_river
+-- Transition: ql3_river_put_back
+-- Index: ql3_river_running (attempted_at, id) WHERE state OPERATOR(pg_catalog.=) 'running'
+
+-- Section: notes
+-- Worker identity: start each worker with "ql3 run -- COMMAND", or name its client HOST:PID.
+-- In Kubernetes, River's default client ID is enough.
 --   host, _ := os.Hostname()
---   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), …}
--- Undo: DROP VIEW IF EXISTS public.ql3_river;
--- Undo: DROP FUNCTION IF EXISTS public.ql3_river_put_back(text,text,timestamptz,text,jsonb);
--- Undo: DROP INDEX IF EXISTS public.ql3_river_running;
-BEGIN; SET LOCAL search_path = pg_catalog, pg_temp;
-SELECT ql3.ql3_run_as_owner('public.river_job', $preset$
-DO $$ BEGIN
-  PERFORM state, attempt, max_attempts, attempted_at, attempted_by, scheduled_at, finalized_at, errors, metadata
-     FROM public.river_job LIMIT 0;
-EXCEPTION WHEN undefined_table OR undefined_column THEN RAISE 'no River that this preset knows (migrations 4 to 8): %', SQLERRM;
+--   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
+-- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Raise it and
+-- JobTimeout above your longest job.
+-- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
+-- after its first death, and with River's default backoff after that.
+
+-- Section: install
+-- Include: incarnation
+
+-- Include: deaths
+
+-- The "ql3 run" incarnation of each attempt. Unwrapped workers write nothing here.
+CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+  job_id       bigint,
+  attempted_at timestamptz,
+  incarnation  text COLLATE "C",
+  PRIMARY KEY (job_id, attempted_at)
+);
+
+-- Include: ownership
+
+CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
+SELECT a.ctid AS location
+  FROM @schema@.@prefix@_attempts AS a
+ WHERE NOT EXISTS (SELECT FROM @table@ AS j
+                    WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
+                      AND j.state = 'running');
+
+-- Include: attempts
+
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  INSERT INTO @schema@.@prefix@_attempts
+  VALUES (NEW.id, NEW.attempted_at, @schema@.@prefix@_incarnation())
+      ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL;
+  IF random() < 1.0 / 128 THEN
+    PERFORM @schema@.@prefix@_prune();
+  END IF;
+  RETURN NULL;
 END $$;
 
-CREATE INDEX IF NOT EXISTS ql3_river_running ON public.river_job (attempted_at, id) WHERE state = 'running';
-CREATE VIEW public.ql3_river AS
-SELECT j.id, j.attempt AS run_id, j.state AS status, j.created_at, j.attempted_at AS lost_at,
-       j.attempted_at AS started_at, j.kind AS job_kind,
-       coalesce(substring(w.name, '^(.+):\d+$'), substring(w.name, '^([^_]{1,59})_\d{4}_\d\d_\d\dT')) AS host,
-       substring(w.name, ':(\d{1,9})$')::int AS pid
-  FROM public.river_job AS j CROSS JOIN LATERAL (VALUES (j.attempted_by[cardinality(j.attempted_by)])) AS w (name)
- WHERE j.state = 'running' AND j.attempted_at <= statement_timestamp() - interval '10 s';
+DROP TRIGGER IF EXISTS ql3_taken ON @table@;
+CREATE TRIGGER ql3_taken AFTER UPDATE OF attempted_at ON @table@
+  FOR EACH ROW
+  WHEN (current_setting('application_name') LIKE 'ql3:%'
+        AND NEW.state = 'running' AND OLD.state <> 'running' AND NEW.attempted_at IS NOT NULL)
+  EXECUTE FUNCTION @schema@.@prefix@_taken();
 
--- As its own rescuer does, with the same wait. (It takes what is due within 5 s as available.)
-CREATE FUNCTION public.ql3_river_put_back(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE sql AS $$
-  UPDATE public.river_job SET
-         state = (CASE WHEN metadata ? 'cancel_attempted_at' THEN 'cancelled' WHEN attempt >= max_attempts THEN 'discarded'
-                       WHEN attempt = 1 THEN 'available' ELSE 'retryable' END)::public.river_job_state,
-         finalized_at = CASE WHEN metadata ? 'cancel_attempted_at' OR attempt >= max_attempts THEN now() END,
-         scheduled_at = now() + attempt ^ 4 * interval '1 s',
-         errors = array_append(errors, jsonb_build_object('at', now(), 'attempt', attempt, 'error', 'worker died', 'trace', evidence::text))
-   WHERE id = judged_id::bigint AND state = 'running' AND attempt = judged_run::int AND attempted_at = judged_lost_at RETURNING true $$;
-$preset$);
-SELECT ql3.ql3_attach_source('river', 'public.ql3_river', 'public.ql3_river_put_back(text,text,timestamptz,text,jsonb)');
-COMMIT;
+-- Include: truncate
+
+-- Running jobs. Built-in probes parse worker_name; host and pid are for custom probes.
+-- River's default client ID is the host, cut to 60 bytes, and a timestamp.
+CREATE OR REPLACE VIEW @source@ AS
+SELECT j.id,
+       j.attempt AS run_id,
+       j.state AS status,
+       j.created_at,
+       j.attempted_at AS lost_at,
+       j.attempted_at AS started_at,
+       j.kind AS job_kind,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 1)
+            WHEN strpos(w.name, '_') BETWEEN 2 AND 60
+             AND substr(w.name, strpos(w.name, '_')) LIKE '!_2___!___!___T%' ESCAPE '!'
+            THEN split_part(w.name, '_', 1)
+       END AS host,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END AS pid,
+       w.name AS worker_name,
+       a.incarnation,
+       i.incarnation_state,
+       i.incarnation_status
+  FROM @table@ AS j
+ CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]) AS w (name)
+ CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
+                        AND translate(split_part(w.name, ':', 2), '0123456789', '') = ''
+                        AND w.name NOT LIKE '%:%:%') AS p (has_pid)
+  LEFT JOIN @schema@.@prefix@_attempts AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
+  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.state = 'running' AND j.attempted_at IS NOT NULL;
+
+-- Cancels, discards or retries the job as River's JobRescuer does.
+CREATE OR REPLACE FUNCTION @transition@(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  job record;
+  death record;
+  rescues numeric := 0;
+BEGIN
+  SELECT * INTO job
+    FROM @table@
+   WHERE id = judged_id::bigint AND state = 'running'
+     AND attempt = judged_run::integer AND attempted_at = judged_lost_at
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  death := @schema@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts);
+
+  job.errors := array_append(job.errors, jsonb_build_object(
+    'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
+  IF jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number' THEN
+    rescues := job.metadata ->> 'river:rescue_count';
+  END IF;
+
+  IF job.metadata ->> 'cancel_attempted_at' IS NOT NULL THEN
+    job.state := 'cancelled';
+    job.finalized_at := now();
+  ELSIF death.failed THEN
+    job.state := 'discarded';
+    job.finalized_at := now();
+  ELSIF death.deaths = 1 THEN
+    job.state := 'available';
+    job.scheduled_at := now();
+    -- PostgreSQL rejects a longer channel name, so River cannot be listening on one.
+    PERFORM pg_notify(channel, jsonb_build_object('queue', to_jsonb(job) -> 'queue')::text)
+       FROM concat((parse_ident('@schema@.river_job'))[1], '.river_insert') AS channel
+      WHERE octet_length(channel) < 64;
+  ELSE
+    job.state := 'retryable';
+    job.scheduled_at := now() + least(cardinality(job.errors), 300) ^ 4
+                                * (0.9 + 0.2 * random()) * interval '1 second';
+  END IF;
+
+  UPDATE @table@
+     SET state = job.state,
+         scheduled_at = job.scheduled_at,
+         finalized_at = job.finalized_at,
+         errors = job.errors,
+         metadata = metadata || jsonb_build_object('river:rescue_count', rescues + 1)
+   WHERE id = job.id;
+  RETURN true;
+END $$;
+
+-- Section: remove
+-- Include: remove

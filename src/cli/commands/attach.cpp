@@ -5,12 +5,16 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/presets.hpp"
+#include "cli/options/choice.hpp"
+#include "cli/presets/commands.hpp"
 #include "client/base/values.hpp"
+#include "client/input/names.hpp"
 #include "core/limits.hpp"
+#include "core/names.hpp"
 
 namespace ql3::cli {
 
@@ -25,18 +29,14 @@ struct AttachOptions {
   std::optional<Milliseconds> max_hold;
   bool unlimited_hold = false;
   bool allow_slow = false;
-  std::string preset;
+  presets::AttachRequest queue;
   Consent consent;
 };
 
 struct DetachOptions {
   DatabaseOptions database;
-  std::string kind;
-  bool dry_run = false;
+  presets::DetachRequest request;
 };
-
-// A preset may build an index on a large table.
-constexpr Clock::Length preset_limit = std::chrono::hours(1);
 
 // Without the argument types the server would only say that it expects a left parenthesis.
 std::string signature_fault(const std::string& text) {
@@ -56,21 +56,11 @@ std::string signature_fault(const std::string& text) {
                     "\"app.put_back(text,text,timestamptz,text,jsonb)\"."});
 }
 
-int attach_preset(const AttachOptions& options) {
-  const std::string script = preset_script(options.preset);
-  if (!options.consent.yes) fmt::print("{}", script);
-  if (options.consent.dry_run || !agreed(options.consent, "run this SQL")) return done;
-  Connection connection(connection_to(options.database));
-  connection.run(script, preset_limit);
-  answer(options.database, "attached");
-  if (options.database.json) return done;
-  fmt::print("\n{}\nThen restart the workers, and: ql3 supervise --probe {}=process:\n",
-             notes_of_preset(options.preset), options.preset);
-  return done;
-}
-
 int attach(const AttachOptions& options) {
-  if (!options.preset.empty()) return attach_preset(options);
+  if (!options.queue.preset.empty()) {
+    presets::attach_preset(options.database, options.queue, options.consent);
+    return done;
+  }
   if (options.relation.empty()) throw CLI::RequiredError("KIND and RELATION, or --preset,");
   if (only_said(options.consent.dry_run, fmt::format("attach {} as the source of kind {}",
                                                      options.relation, options.kind))) {
@@ -103,27 +93,83 @@ int attach(const AttachOptions& options) {
   return done;
 }
 
+void detach_own_source(const DatabaseOptions& database, presets::DetachRequest request) {
+  const Parameter parameters[] = {request.kind};
+  try {
+    Connection(connection_to(database))
+        .query("SELECT ql3.ql3_detach_source($1::text)", parameters, act_limit);
+  } catch (const StoreError& error) {
+    // No source has this kind, so it may be another spelling of a preset, such as "pgboss".
+    const auto preset = input::match_name(request.kind, presets::preset_names());
+    if (error.code() != StoreCode::unknown_kind || !preset) throw;
+    request.kind = *preset;
+    if (!presets::detach_preset(database, request)) throw;
+  }
+}
+
 int detach(DetachOptions options) {
+  presets::DetachRequest& request = options.request;
   // A queue's name may have "-", its kind has "_".
-  std::replace(options.kind.begin(), options.kind.end(), '-', '_');
-  const std::string undo = undo_of_preset(options.kind);
-  if (only_said(options.dry_run, fmt::format("detach the source of kind {}", options.kind))) {
-    fmt::print("{}", undo);
-    return done;
-  }
-  Connection connection(connection_to(options.database));
-  if (undo.empty()) {
-    const Parameter parameters[] = {options.kind};
-    connection.query("SELECT ql3.ql3_detach_source($1::text)", parameters, act_limit);
-  } else {
-    // A kind that is the name of a preset has nothing in it to quote.
-    connection.run(fmt::format("BEGIN; SET LOCAL client_min_messages = warning;\n"
-                               "SELECT ql3.ql3_detach_source('{}');\n{}COMMIT;",
-                               options.kind, undo),
-                   act_limit);
-  }
+  std::replace(request.kind.begin(), request.kind.end(), '-', '_');
+  only_said(request.dry_run, fmt::format("detach the source of kind {}", request.kind));
+  const bool was_preset = presets::detach_preset(options.database, request);
+  if (request.dry_run) return done;
+  if (!was_preset) detach_own_source(options.database, request);
   answer(options.database, "detached");
   return done;
+}
+
+CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
+  return app.add_option("--schema", into, "schema of the queue's tables (default: detected)")
+      ->check([](const std::string& name) -> std::string {
+        return name.empty() || name.size() > 63 ? "a schema name has 1 to 63 bytes" : "";
+      })
+      ->type_name("NAME");
+}
+
+CLI::Option* add_lock_wait(CLI::App& app, Milliseconds& into) {
+  return add_duration(app, "--lock-wait", into, std::chrono::seconds(1), std::chrono::hours(24),
+                      "how long to retry while the queue's table is locked (default 10min)");
+}
+
+void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
+  CLI::Option* const preset =
+      app.add_option("--preset", into.preset,
+                     fmt::format("attach a supported queue, after showing the SQL: {}",
+                                 fmt::join(presets::preset_names(), ", ")))
+          ->type_name("NAME");
+  add_queue_schema(app, into.schema)->needs(preset);
+  app.add_option("--kind", into.kind,
+                 "kind of the queue's jobs (default: the preset's name; for a second queue, "
+                 "followed by its schema)")
+      ->check([](const std::string& kind) -> std::string {
+        if (kind == "dispatch") return "this kind is reserved";
+        return is_kind(kind) ? ""
+                             : "use 1 to 63 lower-case letters, digits or underscores, beginning "
+                               "with a letter";
+      })
+      ->type_name("NAME")
+      ->needs(preset);
+  app.add_option("--max-deaths", into.max_deaths,
+                 "fail a job when this many of its workers have died (default: the queue's "
+                 "attempt limit, or 5 if it stores none)")
+      ->check(CLI::Range(1, 1'000'000))
+      ->needs(preset);
+  app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
+      ->transform(choice_of({"retry", "fail"}))
+      ->needs(preset);
+  app.add_flag_callback(
+         "--trust-pooler", [&into] { into.trust_pooler = true; },
+         "accept worker names that a pooler sets; safe if every worker sets a name")
+      ->needs(preset);
+  app.add_flag_callback(
+         "--no-trust-pooler", [&into] { into.trust_pooler = false; },
+         "undo an earlier --trust-pooler")
+      ->needs(preset);
+  app.add_flag("--install-only", into.install_only,
+               "create the preset's objects but register no source; needs no extension")
+      ->needs(preset);
+  add_lock_wait(app, into.lock_wait)->needs(preset);
 }
 
 const Command attach_command(
@@ -148,29 +194,30 @@ const Command attach_command(
       app.add_flag("--allow-slow", options->allow_slow,
                    "accept a source without an index on lost_at");
       const std::vector<CLI::Option*> others = app.get_options();
-      app.add_option("--preset", options->preset,
-                     "attach a queue that ql3 knows, with SQL that is shown first: " +
-                         preset_names() + ". Nothing else is said with it")
-          ->type_name("NAME");
+      add_preset_options(app, options->queue);
+      app.footer("Example:\n  ql3 attach --preset river --schema jobs");
       add_consent_options(app, options->consent);
       add_database_options(app, options->database);
       return [options, others] {
         for (const CLI::Option* const other : others) {
-          if (options->preset.empty() || other->count() == 0) continue;
+          if (options->queue.preset.empty() || other->count() == 0) continue;
           throw CLI::ExcludesError("--preset", other->get_name());
         }
         return attach(*options);
       };
     });
 
-const Command detach_command(Group::targets, "detach", "detach the source of a kind",
-                             [](CLI::App& app) -> Run {
-                               const auto options = std::make_shared<DetachOptions>();
-                               app.add_option("KIND", options->kind, "the kind")->required();
-                               add_dry_run(app, options->dry_run);
-                               add_database_options(app, options->database);
-                               return [options] { return detach(*options); };
-                             });
+const Command detach_command(
+    Group::targets, "detach", "detach the source of a kind", [](CLI::App& app) -> Run {
+      const auto options = std::make_shared<DetachOptions>();
+      app.add_option("KIND", options->request.kind, "the kind")->required();
+      add_queue_schema(app, options->request.schema);
+      add_lock_wait(app, options->request.lock_wait);
+      app.footer("Example:\n  ql3 detach river");
+      add_dry_run(app, options->request.dry_run);
+      add_database_options(app, options->database);
+      return [options] { return detach(*options); };
+    });
 
 }  // namespace
 

@@ -8,7 +8,9 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/options/choice.hpp"
 #include "cli/output.hpp"
+#include "cli/presets/commands.hpp"
 #include "cli/readiness.hpp"
 #include "client/store_error.hpp"
 
@@ -22,20 +24,27 @@ struct ReadyOptions {
   std::string needed_for;
 };
 
+std::vector<ReadyCheck> ask_with_presets(Connection& connection) {
+  std::vector<ReadyCheck> checks = ask_ready(connection);
+  const std::vector<ReadyCheck> revisions = presets::check_revisions(connection);
+  checks.insert(checks.end(), revisions.begin(), revisions.end());
+  return checks;
+}
+
 std::vector<ReadyCheck> ask(const DatabaseOptions& options) {
   ConnectionOptions to;
   to.dsn = options.dsn;
   to.application_name = "ql3 ready";
   try {
     Connection primary(to);
-    return ask_ready(primary);
+    return ask_with_presets(primary);
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::unreachable && error.code() != StoreCode::read_only) throw;
   }
   // No server takes writes, so any of them is asked.
   to.read_write = false;
   Connection any(to);
-  return ask_ready(any);
+  return ask_with_presets(any);
 }
 
 void print_checks_json(const std::vector<ReadyCheck>& checks, bool is_ready) {
@@ -90,7 +99,8 @@ const Command ready_command(Group::first_day, "ready",
                             [](CLI::App& app) -> Run {
                               const auto options = std::make_shared<ReadyOptions>();
                               app.add_option("--for", options->needed_for, "only what this needs")
-                                  ->check(CLI::IsMember({"recovery", "dispatch"}));
+                                  ->transform(choice_of({"recovery", "dispatch"}));
+                              app.footer("Example:\n  ql3 ready --for recovery");
                               add_database_options(app, options->database);
                               return [options] { return ready(*options); };
                             });

@@ -88,6 +88,17 @@ const Query queries[] = {
      " coalesce(detail, '') FROM ql3.failing ORDER BY failure_count DESC, kind, id LIMIT 4",
      {"kind", "id", "state", "failures", "parks_at", "detail"},
      next_of_failing},
+    // Only recent history is read, so the cost does not grow with it.
+    {"crash_loops",
+     "jobs that keep killing workers",
+     "SELECT kind, id, pg_catalog.count(*), EXTRACT(epoch FROM"
+     " pg_catalog.statement_timestamp() - pg_catalog.max(judged_at))::bigint"
+     " FROM (SELECT kind, id, verdict, result, judged_at FROM ql3.history LIMIT 10000) AS recent"
+     " WHERE verdict = 'not_running' AND result = 'concluded'"
+     " AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'"
+     " GROUP BY kind, id HAVING pg_catalog.count(*) > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
+     {"kind", "id", "deaths", "since_last"},
+     next_of_failing},
     {"dispatches",
      "dispatches open",
      "SELECT standing, pg_catalog.count(*),"
@@ -126,10 +137,10 @@ nlohmann::ordered_json value_of(const Result& rows, int row, int column, const s
   if (name == "paused") return rows.boolean(row, column);
   const std::string text(rows.text(row, column));
   const bool age = name == "oldest_age" || name == "longest_held" || name == "least_lease_left" ||
-                   name == "for" || name == "age";
+                   name == "for" || name == "age" || name == "since_last";
   if (age && text != "-") return age_text(std::stoll(text));
   const bool count = name == "targets" || name == "most_failures" || name == "failures" ||
-                     name == "attempts" || name == "transactions";
+                     name == "attempts" || name == "transactions" || name == "deaths";
   if (count && text.find_first_not_of("0123456789") == std::string::npos) return std::stoll(text);
   return text;
 }

@@ -1,0 +1,31 @@
+-- How many workers each job has lost. A row is kept for 30 days after the job's last death.
+CREATE TABLE IF NOT EXISTS @schema@.@prefix@_deaths (
+  job_id  text COLLATE "C" PRIMARY KEY,
+  deaths  integer NOT NULL,
+  failed  boolean NOT NULL,
+  died_at timestamptz NOT NULL
+);
+CREATE INDEX IF NOT EXISTS @prefix@_deaths_died_at ON @schema@.@prefix@_deaths (died_at);
+
+-- Counts a death and decides whether the job fails. The count restarts if an operator retries a
+-- failed job. The caller holds the job's row lock.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_count_death(job text, last_attempt boolean)
+RETURNS @schema@.@prefix@_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  max_deaths constant integer := @max_deaths@;  -- NULL: only the queue's attempt limit applies
+  death @schema@.@prefix@_deaths;
+  total integer;
+BEGIN
+  DELETE FROM @schema@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
+  total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
+  INSERT INTO @schema@.@prefix@_deaths
+  VALUES (job, total, (last_attempt OR total >= max_deaths) IS TRUE, now())
+  RETURNING * INTO death;
+
+  DELETE FROM @schema@.@prefix@_deaths
+   WHERE ctid = ANY (ARRAY(SELECT ctid FROM @schema@.@prefix@_deaths
+                            WHERE died_at < now() - interval '30 days'
+                            LIMIT 100 FOR UPDATE SKIP LOCKED));
+  RETURN death;
+END $$;

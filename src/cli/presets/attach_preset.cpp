@@ -1,0 +1,149 @@
+// ql3 attach --preset.
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include "cli/log.hpp"
+#include "cli/presets/commands.hpp"
+#include "cli/presets/indexes.hpp"
+#include "cli/presets/registration.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::presets {
+
+namespace {
+
+void apply_request(const AttachRequest& request, Queue& queue) {
+  Settings& settings = queue.settings;
+  if (!request.kind.empty()) {
+    // Revision 1 did not record its kind.
+    if (queue.installed_revision > 1 && request.kind != settings.kind) {
+      throw std::invalid_argument(fmt::format(
+          "this queue is attached as kind {}; detach it to change the kind", settings.kind));
+    }
+    settings.kind = request.kind;
+  }
+  if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
+  if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
+  if (request.max_deaths) {
+    if (settings.fail_on_death) log::warn("--max-deaths has no effect with --on-death fail");
+    settings.max_deaths = request.max_deaths;
+  }
+}
+
+void check_other_queues(Connection& connection, const AttachRequest& request, const Queue& queue) {
+  for (const Queue& other : detect_queues(connection)) {
+    const bool same_preset = other.preset.name == queue.preset.name;
+    const bool same_schema = other.schema == queue.schema;
+    if (same_preset && same_schema) continue;
+    if (same_preset && other.has_columns && request.schema.empty()) {
+      log::warn("using schema \"{}\"; attach the queue in \"{}\" with --schema", queue.schema,
+                other.schema);
+    }
+    if (other.installed_revision == 0) continue;
+    if (same_schema && other.preset.view == queue.preset.view) {
+      throw std::invalid_argument(fmt::format("presets {} and {} cannot share a schema",
+                                              other.preset.name, queue.preset.name));
+    }
+    if (other.settings.kind == queue.settings.kind && queue.installed_revision == 0) {
+      throw std::invalid_argument(
+          fmt::format("kind {} belongs to the queue in schema \"{}\"; choose another with --kind",
+                      queue.settings.kind, other.schema));
+    }
+  }
+}
+
+Queue queue_to_attach(Connection& connection, const Preset& preset, const AttachRequest& request) {
+  std::optional<Queue> queue = choose_queue(detect_queues(connection, preset), request.schema);
+  if (!queue) {
+    const std::string place =
+        request.schema.empty() ? "any schema" : fmt::format("schema \"{}\"", request.schema);
+    throw StoreError("55000",
+                     {fmt::format("there is no table {} in {}", preset.table, place),
+                      fmt::format("This preset supports {}.", preset.releases),
+                      "Connect to the queue's database, and run the queue's migrations first."});
+  }
+  if (queue->installed_revision > preset.revision) {
+    throw std::invalid_argument(
+        fmt::format("revision {} of preset {} is installed, and this ql3 has only revision {}",
+                    queue->installed_revision, preset.name, preset.revision));
+  }
+  apply_request(request, *queue);
+  check_other_queues(connection, request, *queue);
+  return *queue;
+}
+
+void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as) {
+  fmt::print("-- ql3 preset for {}, revision {}\n--\n{}{}\n", queue.preset.releases,
+             queue.preset.revision, render(queue, queue.preset.notes), check_script(queue, run_as));
+  if (queue.owner.empty() && !queue.preset.index_name.empty()) {
+    fmt::print("-- With access to the queue, its CREATE INDEX CONCURRENTLY appears here.\n\n");
+  }
+  for (const std::string& statement : index_statements(connection, queue)) {
+    fmt::print("{}\n\n", statement);
+  }
+  fmt::print("{}", install_script(queue, run_as));
+  if (run_as == RunAs::extension) fmt::print("\n{}", register_statement(queue));
+}
+
+std::string describe_death_policy(const Settings& settings) {
+  if (settings.fail_on_death) return "A job fails when its worker dies, and is not rerun.";
+  if (!settings.max_deaths) return "A job is requeued until it reaches the queue's attempt limit.";
+  return fmt::format("A job fails when {} of its workers have died.", *settings.max_deaths);
+}
+
+void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
+                          const AttachRequest& request, const Consent& consent) {
+  if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
+      request.max_deaths || request.trust_pooler.has_value() || request.install_only) {
+    throw std::invalid_argument(
+        fmt::format("preset {} is a plain script and takes no options", preset.name));
+  }
+  if (!consent.yes) fmt::print("{}", preset.install);
+  if (consent.dry_run || !agreed(consent, "run this SQL")) return;
+  Connection(connection_to(database)).run(preset.install, std::chrono::hours(1));
+  answer(database, "attached");
+}
+
+}  // namespace
+
+void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
+                   const Consent& consent) {
+  const Preset preset = load_preset(request.preset);
+  if (preset.is_script) {
+    attach_script_preset(database, preset, request, consent);
+    return;
+  }
+  Connection connection(connection_to(database));
+  Queue queue = assumed_queue(preset, request.schema);
+  try {
+    queue = queue_to_attach(connection, preset, request);
+  } catch (const StoreError&) {
+    // The SQL can be reviewed without a database.
+    if (!consent.dry_run) throw;
+    apply_request(request, queue);
+    fmt::print("{}", render(queue, "-- The queue was not found. Assuming the table @table@.\n"));
+  }
+  const RunAs run_as = request.install_only ? RunAs::session : RunAs::extension;
+  if (!consent.yes) print_attach_script(connection, queue, run_as);
+  if (consent.dry_run || !agreed(consent, "run this SQL")) return;
+
+  install(connection_to(database), queue, run_as, request.lock_wait);
+  try {
+    if (!request.install_only) connection.run(register_statement(queue), act_limit);
+  } catch (const StoreError& error) {
+    // The kind is another source's, or is not granted. New objects must not keep claiming it.
+    if (queue.installed_revision == 0 && !error.retryable()) {
+      uninstall(connection, queue, request.lock_wait);
+    }
+    throw;
+  }
+  answer(database, request.install_only ? "installed" : "attached");
+  if (database.json) return;
+  fmt::print("\n{}\n{}", describe_death_policy(queue.settings), application_notes(queue));
+  if (request.install_only) return;
+  fmt::print("\nThen restart the workers, and: ql3 supervise --probe {}=process:\n",
+             queue.settings.kind == preset.kind ? preset.name : queue.settings.kind);
+}
+
+}  // namespace ql3::cli::presets

@@ -1,0 +1,42 @@
+// The parts of ql3 attach, ql3 detach and ql3 ready that concern presets.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/command.hpp"
+#include "cli/presets/install.hpp"
+#include "cli/readiness.hpp"
+
+namespace ql3::cli::presets {
+
+// A setting that is not given keeps its installed value.
+struct AttachRequest {
+  std::string preset;
+  std::string schema;
+  std::string kind;
+  std::optional<int> max_deaths;
+  std::string on_death;
+  std::optional<bool> trust_pooler;
+  bool install_only = false;
+  Milliseconds lock_wait = default_lock_wait;
+};
+
+struct DetachRequest {
+  std::string kind;
+  std::string schema;
+  bool dry_run = false;
+  Milliseconds lock_wait = default_lock_wait;
+};
+
+void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
+                   const Consent& consent);
+
+// Returns false, and does nothing, if the kind is not a preset's.
+bool detach_preset(const DatabaseOptions& database, const DetachRequest& request);
+
+// One check for each installed preset: a warning if this CLI has a newer revision.
+std::vector<ReadyCheck> check_revisions(Connection& connection);
+
+}  // namespace ql3::cli::presets

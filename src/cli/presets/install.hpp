@@ -1,0 +1,26 @@
+// Installs and removes a preset's objects in the queue's database. With RunAs::session, nothing
+// here needs the extension. registration.hpp turns an installed preset into a source.
+#pragma once
+
+#include <chrono>
+#include <string_view>
+
+#include "cli/presets/queue.hpp"
+#include "cli/presets/script.hpp"
+#include "client/connection.hpp"
+#include "client/duration.hpp"
+
+namespace ql3::cli::presets {
+
+inline constexpr Milliseconds default_lock_wait = std::chrono::minutes(10);
+
+// Checks the queue's release, builds the index, and creates or upgrades the other objects. Retries
+// for `lock_wait` while the table is locked. Can be rerun after any interruption.
+void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
+             Milliseconds lock_wait);
+
+// Removes every revision's objects. `first` is as in remove_script().
+void uninstall(Connection& connection, const Queue& queue, Milliseconds lock_wait,
+               std::string_view first = {});
+
+}  // namespace ql3::cli::presets

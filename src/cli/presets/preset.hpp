@@ -1,0 +1,42 @@
+// A preset is a SQL template for one job queue, installed with the CLI. docs/queues.md describes
+// the file format.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ql3::cli::presets {
+
+struct Preset {
+  std::string name;  // "pg-boss"
+  std::string kind;  // "pg_boss"
+  // A file without sections is a complete script with "-- Undo:" lines, the format of ql3 1.0.
+  // Only `install` and `remove` are set, and they run as they are.
+  bool is_script = false;
+  int revision = 0;
+  std::string releases;
+  std::string default_schema;
+  std::string table;
+  std::vector<std::string> columns;  // required, each as "table.column"
+  std::string records;               // the table that the preset's trigger writes
+  std::string view;
+  std::string transition;
+  std::string index_name;  // empty if the queue's table needs no index
+  std::string index_definition;
+  std::optional<int> default_max_deaths;  // for queues that store no attempt limit
+
+  // Templates, with their includes expanded.
+  std::string notes;
+  std::string check;
+  std::string install;
+  std::string remove;
+};
+
+// Sorted.
+std::vector<std::string> preset_names();
+
+// Ignores case and separators. Throws std::invalid_argument, which lists the known names.
+Preset load_preset(const std::string& name);
+
+}  // namespace ql3::cli::presets

@@ -1,0 +1,31 @@
+// Turns a preset's templates into the SQL for one queue. Needs no connection.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cli/presets/queue.hpp"
+
+namespace ql3::cli::presets {
+
+// How statements come to run as the owner of the queue's table. SET ROLE is no option: code of the
+// owner could undo it and gain the caller's privileges.
+enum class RunAs {
+  session,   // the connection is the owner's; needs no extension
+  extension  // through ql3_run_as_owner()
+};
+
+// Replaces the @placeholders@ of a template.
+std::string render(const Queue& queue, std::string_view text);
+
+// What the application must configure, as plain text.
+std::string application_notes(const Queue& queue);
+
+// Each of these is one transaction. Those that change the queue's table time out rather than block
+// its writers for a second, and can be repeated.
+std::string check_script(const Queue& queue, RunAs run_as);
+std::string install_script(const Queue& queue, RunAs run_as);
+// `first` is SQL that commits or fails together with the removal.
+std::string remove_script(const Queue& queue, std::string_view first = {});
+
+}  // namespace ql3::cli::presets
