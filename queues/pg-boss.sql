@@ -253,7 +253,7 @@ BEGIN
   death := @schema@.@prefix@_count_death(judged_id || '/' || job.name,
                                          job.retry_count >= job.retry_limit);
   IF to_jsonb(job) ? 'heartbeat_on' THEN
-    UPDATE @table@ SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
+    UPDATE @table@ AS j SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
   END IF;
 
   IF death.deaths > 1 AND job.retry_backoff THEN
@@ -266,7 +266,7 @@ BEGIN
 
   IF NOT death.failed THEN
     BEGIN
-      UPDATE @table@
+      UPDATE @table@ AS j
          SET state = 'retry',
              output = reason,
              start_after = retry_at,
@@ -283,7 +283,7 @@ BEGIN
     END;
   END IF;
 
-  UPDATE @table@
+  UPDATE @table@ AS j
      SET state = 'failed', output = reason, completed_on = now()
    WHERE name = job.name AND id = job.id
   RETURNING * INTO job;

@@ -1,21 +1,47 @@
-// worker.mjs add JOB...: makes the queue's tables and puts jobs in.   worker.mjs work SLOTS: does them, so many at a time.
+// add JOB...        migrates, and adds jobs that run until the table gate has a row
+// work SLOTS        runs jobs; "own-pool" uses the application's pool
+// noop COUNT BATCH  adds and runs empty jobs, then exits
+// dead-letter       fails one job into a dead letter queue, and exits while a second is active
+import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
-import { PgBoss } from "pg-boss";
+import * as library from "pg-boss";
 
-const pool = new pg.Pool();
-const boss = new PgBoss({ host: process.env.PGHOST, port: Number(process.env.PGPORT), user: process.env.PGUSER, database: process.env.PGDATABASE });
 const [what, ...words] = process.argv.slice(2);
+const PgBoss = library.PgBoss ?? library.default;
+const identity = { application_name: `${os.hostname()}:${process.pid}` };
+const pool = new pg.Pool(what === "own-pool" ? identity : {});
+const boss = new PgBoss({
+  host: process.env.PGHOST,
+  ...(PgBoss.prototype.getInstances ? {} : identity),
+  ...(what === "own-pool" ? { db: { executeSql: (text, values) => pool.query(text, values) } } : {}),
+});
 
 boss.on("error", console.error);
 await boss.start();
 if (what === "add") {
   await boss.createQueue("job");
   for (const job of words) await boss.send("job", { job });
-  await boss.stop();
-  await pool.end();
+  process.exit();
+} else if (what === "noop") {
+  const [count, batchSize] = words.map(Number);
+  for (let n = 0; n < count; n++) await boss.send("job", {});
+  for (let n = 0; n < count; n += batchSize) {
+    const jobs = await boss.fetch("job", { batchSize });
+    await boss.complete("job", jobs.map((job) => job.id));
+  }
+  process.exit();
+} else if (what === "dead-letter") {
+  await boss.createQueue("letters", { retryLimit: 7, retryDelay: 3, expireInSeconds: 77, partition: true });
+  await boss.createQueue("doomed", { deadLetter: "letters", partition: true });
+  for (const fails of [true, false]) {
+    const id = await boss.send("doomed", { invoice: 17 }, { retryLimit: 0, priority: 4, singletonKey: "key" });
+    await boss.fetch("doomed");
+    if (fails) await boss.fail("doomed", id, { message: "failed" });
+  }
+  process.exit();
 } else {
-  await boss.work("job", { localConcurrency: Number(words[0]) }, work);
+  for (let slot = 0; slot < Number(words[0]); slot++) await boss.work("job", work);
 }
 
 async function work([{ data: { job } }]) {

@@ -1,4 +1,5 @@
-"""worker.py add JOB...: makes the queue's tables and puts jobs in.   worker.py work SLOTS: does them, so many at a time."""
+"""worker.py add JOB...: makes the queue's tables and puts jobs in.   worker.py work SLOTS: does them, so many at a time.
+worker.py noop COUNT: adds and runs empty jobs, then exits."""
 import asyncio
 import os
 import socket
@@ -18,12 +19,22 @@ async def work(job):
         await asyncio.sleep(0.2)
 
 
+@app.task(name="noop")
+async def noop():
+    pass
+
+
 async def main():
     async with app.open_async():
         if what == "work":
             await app.run_worker_async(concurrency=int(words[0]))
             return
-        if not await connector.execute_query_all_async("SELECT FROM pg_class WHERE relname = 'procrastinate_jobs'"):
+        if what == "noop":
+            for _ in range(int(words[0])):
+                await noop.defer_async()
+            await app.run_worker_async(wait=False)
+            return
+        if not await app.check_connection_async():
             await app.schema_manager.apply_schema_async()
         for job in words:
             await work.defer_async(job=job)

@@ -1,4 +1,5 @@
 // river add JOB...: makes the queue's tables and puts jobs in.   river work SLOTS: does them, so many at a time.
+// river noop COUNT BATCH: adds and runs empty jobs, then exits.
 package main
 
 import (
@@ -47,6 +48,10 @@ func main() {
 		}
 		return
 	}
+	if os.Args[1] == "noop" {
+		noop(ctx, driver, must(strconv.Atoi(os.Args[2])), must(strconv.Atoi(os.Args[3])))
+		return
+	}
 	workers := river.NewWorkers()
 	river.AddWorker(workers, &worker{pool: pool})
 	client := must(river.NewClient(driver, &river.Config{
@@ -56,6 +61,29 @@ func main() {
 	}))
 	must(0, client.Start(ctx))
 	select {}
+}
+
+func noop(ctx context.Context, driver *riverpgxv5.Driver, count, batch int) {
+	done := make(chan bool, count)
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(func(context.Context, *river.Job[job]) error {
+		done <- true
+		return nil
+	}))
+	client := must(river.NewClient(driver, &river.Config{
+		FetchCooldown:     time.Millisecond,
+		FetchPollInterval: 5 * time.Millisecond,
+		Queues:            map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: batch}},
+		Workers:           workers,
+	}))
+	for range count {
+		must(client.Insert(ctx, job{}, nil))
+	}
+	must(0, client.Start(ctx))
+	for range count {
+		<-done
+	}
+	must(0, client.Stop(ctx))
 }
 
 func must[T any](value T, err error) T {

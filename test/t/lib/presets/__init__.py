@@ -1,0 +1,1 @@
+"""Fixtures of the preset tests."""
