@@ -15,6 +15,7 @@
 #include "client/duration.hpp"
 #include "client/events.hpp"
 #include "client/export.hpp"
+#include "client/page_size.hpp"
 #include "client/probe.hpp"
 #include "client/store_error.hpp"
 
@@ -28,7 +29,7 @@ struct SupervisorOptions {
   std::string owner;
   // Targets claimed at once, 1 to 128. Left out, it is 16, and grows up to 128 from page to page
   // while a page is judged in less than half a second: other replicas get none of it meanwhile.
-  std::optional<int> page_size = {};
+  PageSize page_size = {};
   Milliseconds lease = std::chrono::seconds(30);
   // Each needs a probe; empty: every kind that has one. A kind without a probe is never claimed.
   std::vector<std::string> kinds = {};
@@ -67,6 +68,9 @@ enum class TargetEnd : unsigned char {
   failed            // the store refused, or was out of reach; its claim runs out by itself
 };
 
+// Deprecated name of TargetEnd.
+using Outcome = TargetEnd;
+
 QL3_API std::string_view to_text(TargetEnd end) noexcept;
 
 struct TargetReport {
@@ -74,7 +78,10 @@ struct TargetReport {
   std::string id;
   // The probe's word; empty when it was not probed.
   std::string verdict;
-  TargetEnd end = TargetEnd::left;
+  union {
+    TargetEnd end = TargetEnd::left;
+    TargetEnd outcome;  // deprecated name of `end`
+  };
   // Its source lists it still, or nobody could tell.
   bool listed = false;
   std::string note;
