@@ -50,7 +50,10 @@ std::string hint_for(const StoreError& error) {
     case StoreCode::not_ready:
       if ((error.sqlstate() == "3F000" && about_us) ||
           (error.sqlstate() == "42P01" && server.message.find("\"ql3.") != std::string::npos)) {
-        return "CREATE EXTENSION ql3 there, or name another database with --dsn.";
+        return "CREATE EXTENSION ql3 there, or name another database with --dsn. "
+               "If this database was restored from a dump that contained ql3, repeat the restore "
+               "instead: "
+               "a new extension has no record of earlier dispatches, so they could run again.";
       }
       if (error.sqlstate() == "3F000" || error.sqlstate() == "42P01")
         return "Is it in another database? --dsn or QL3_DSN says which.";

@@ -6,7 +6,8 @@
 namespace ql3::pg {
 
 constexpr std::string_view reinstall =
-    "Find out who changed it. Where nothing of it is wanted: dump, DROP and CREATE EXTENSION, restore the data.";
+    "Undo the change, or restore a dump into a new database. Do not drop and recreate the extension: that forgets all "
+    "dispatches, so they could run again.";
 
 // Differences as one detail, the first few of them in words.
 class differences {
