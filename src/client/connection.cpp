@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
-#include <cstdlib>
 #include <vector>
 
 #include <libpq-fe.h>
 #include <poll.h>
 
-#include "client/base/server_certificate.hpp"
+#include "client/base/libpq_connect.hpp"
 #include "client/base/values.hpp"
 #include "client/input/connection_string.hpp"
+#include "client/input/transcoder.hpp"
 
 namespace ql3 {
 
@@ -26,86 +26,17 @@ std::string field(const PGresult* result, int code) {
   return value == nullptr ? std::string() : std::string(value);
 }
 
-constexpr std::string_view expired = "the server's certificate has expired";
-
-// libpq gives no SQLSTATE for a connection that was never made, and its message names hosts and
-// users. The phrases here are ours; the words looked for are those of the C locale. The first entry
-// that fits counts.
-StoreError why_unreachable(std::string_view message) {
-  struct Known {
-    std::string_view word;
-    StoreCode code;
-    std::string_view phrase;
-  };
-  // One by one: g++ 10 cannot take them all in.
-  constexpr StoreCode unreachable = StoreCode::unreachable, read_only = StoreCode::read_only;
-  constexpr StoreCode exhausted = StoreCode::exhausted, invalid = StoreCode::invalid;
-  constexpr StoreCode shutting_down = StoreCode::shutting_down;
-  static constexpr std::string_view bad_string = "the connection string is not valid";
-  static constexpr Known known[] = {
-      {"session is read-only", read_only, "no server takes writes"},
-      {"in hot standby mode", read_only, "no server takes writes"},
-      {"authentication failed", unreachable, "authentication failed"},
-      {"no password supplied", unreachable, "a password is needed"},
-      {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
-      {"starting up", shutting_down, "the server is starting up"},
-      {"shutting down", shutting_down, "the server is shutting down"},
-      {"too many", exhausted, "the server has too many connections"},
-      {"remaining connection slots", exhausted, "the server has too many connections"},
-      {"does not match host name", unreachable,
-       "the server's certificate is for another host name"},
-      {"does not support SSL", unreachable, "the server offers no TLS, and sslmode asks for it"},
-      {"root certificate file", unreachable,
-       "no root certificate to check the server's certificate"},
-      {"certificate has expired", unreachable, expired},
-      {"certificate verify failed", unreachable,
-       "no root certificate vouches for the server's certificate"},
-      {"timeout expired", unreachable, "connecting took too long"},
-      {"could not translate host name", unreachable, "the host name is not known"},
-      {"refused", unreachable, "the connection was refused"},
-      {"No such file", unreachable, "there is no server at this socket"},
-      {"invalid integer value", invalid, bad_string},
-      {"invalid port number", invalid, bad_string},
-      {"could not match", invalid, bad_string},
-      {"definition of service", invalid, "the service is not defined"},
-      {"service file", invalid, "the service file cannot be used"},
-      {"SSL", unreachable, "the encrypted connection could not be made"},
-      {"certificate", unreachable, "the encrypted connection could not be made"},
-      {"role \"", unreachable, "the role does not exist or may not log in"},
-      {"database \"", unreachable, "the database does not exist or takes no connections"},
-  };
-  // What libpq refuses before it connects to any server begins with this word.
-  if (message.substr(0, 8) == "invalid ") return {invalid, bad_string};
-  for (const Known& entry : known) {
-    if (message.find(entry.word) != std::string_view::npos) return {entry.code, entry.phrase};
+void decode_fields(PGresult* result, const input::Transcoder& transcoder) {
+  for (int row = 0; row < PQntuples(result); ++row) {
+    for (int column = 0; column < PQnfields(result); ++column) {
+      const std::string_view value = PQgetvalue(result, row, column);
+      if (input::is_ascii(value)) continue;
+      std::string utf8 = transcoder.from_server(value);
+      if (PQsetvalue(result, row, column, utf8.data(), static_cast<int>(utf8.size())) == 0) {
+        throw std::bad_alloc();
+      }
+    }
   }
-  return {unreachable, "the database cannot be reached"};
-}
-
-using Parsed = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
-
-// Null for what is no connection string.
-Parsed parse(const std::string& dsn) {
-  char* fault = nullptr;
-  Parsed parsed(PQconninfoParse(dsn.c_str(), &fault), PQconninfoFree);
-  PQfreemem(fault);
-  return parsed;
-}
-
-bool names_option(const std::string& dsn, std::string_view option) {
-  const Parsed parsed = parse(dsn);
-  if (!parsed) return false;
-  for (const PQconninfoOption* entry = parsed.get(); entry->keyword != nullptr; ++entry) {
-    if (option == entry->keyword) return entry->val != nullptr;
-  }
-  return false;
-}
-
-// A service file's own setting would be overruled by an explicit parameter, so a service gets none.
-bool may_set(const std::string& dsn, std::string_view option, const char* variable) {
-  if (variable != nullptr && std::getenv(variable) != nullptr) return false;
-  return std::getenv("PGSERVICE") == nullptr && !names_option(dsn, "service") &&
-         !names_option(dsn, option);
 }
 
 void add_element(std::string& array, std::string_view element) {
@@ -171,7 +102,7 @@ bool Result::boolean(int row, int column) const {
 }
 
 struct Connection::Link {
-  explicit Link(PGconn* made) : connection(made) {}
+  explicit Link(LibpqConnection made) : connection(made.release()) {}
   ~Link() { PQfinish(connection); }
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
@@ -190,7 +121,41 @@ struct Connection::Link {
     }
   }
 
+  std::string server_encoding() const {
+    const char* const name = PQparameterStatus(connection, "server_encoding");
+    return name == nullptr ? "UTF8" : name;
+  }
+
+  // These two are static because an error may destroy the owner's link.
+  static std::shared_ptr<void> exchange(Connection& owner, const char* statement,
+                                        std::span<const Parameter> parameters, Clock::Time until) {
+    owner.send(statement, parameters);
+    std::shared_ptr<void> answer = owner.receive(until);
+    owner.check(answer);
+    return answer;
+  }
+
+  static input::Transcoder transcoder(Connection& owner, Clock::Time until) {
+    const auto lookup = [&owner, until](const std::string& hex, const std::string& from,
+                                        const std::string& to) -> Parameter {
+      constexpr const char* statement =
+          "SELECT pg_catalog.encode(pg_catalog.convert(pg_catalog.decode($1::text, 'hex'),"
+          " $2::name, $3::name), 'hex')";
+      const Parameter parameters[] = {hex, from, to};
+      try {
+        return Result(exchange(owner, statement, parameters, until)).optional_text(0, 0);
+      } catch (const StoreError& error) {
+        if (error.code() == StoreCode::bad_text && owner.link_) return std::nullopt;
+        // The caller's statement may have committed already.
+        throw StoreError(StoreCode::lost_reply, "a character conversion was interrupted");
+      }
+    };
+    return {owner.link_->server_encoding(), lookup};
+  }
+
   PGconn* connection;
+  // The server sends and expects text in its own encoding.
+  bool converts_in_client = false;
 };
 
 Connection::Connection(ConnectionOptions options) : options_(std::move(options)) {
@@ -201,59 +166,7 @@ Connection::~Connection() = default;
 void Connection::drop() noexcept { link_.reset(); }
 
 void Connection::connect(Clock::Length limit) {
-  std::vector<const char*> names, values;
-  const auto set = [&](const char* name, const char* value) {
-    names.push_back(name);
-    values.push_back(value);
-  };
-  // The order matters: the dsn overrules what comes before dbname.
-  set("keepalives_idle", "30");
-  set("keepalives_interval", "10");
-  set("keepalives_count", "3");
-  set("tcp_user_timeout", "30000");
-  set("fallback_application_name", options_.application_name.c_str());
-  // For each host; libpq takes less than 2 for 2.
-  const std::string patience = std::to_string(
-      std::clamp<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(limit).count(), 2, 5));
-  if (may_set(options_.dsn, "connect_timeout", "PGCONNECT_TIMEOUT")) {
-    set("connect_timeout", patience.c_str());
-  }
-  set("dbname", options_.dsn.c_str());
-  // After it, what is not the user's choice. Every text we send is UTF-8.
-  if (options_.read_write) set("target_session_attrs", "read-write");
-  set("client_encoding", "UTF8");
-  set(nullptr, nullptr);
-
-  auto link = std::make_unique<Link>(PQconnectdbParams(names.data(), values.data(), 1));
-  if (link->connection == nullptr) throw std::bad_alloc();
-  if (PQstatus(link->connection) != CONNECTION_OK) {
-    const std::string_view message = PQerrorMessage(link->connection);
-    // libpq before 16 says no more than this.
-    if (message.find("certificate verify failed\n") != std::string_view::npos &&
-        certificate_has_expired(names, values)) {
-      throw StoreError(StoreCode::unreachable, expired);
-    }
-    throw why_unreachable(message);
-  }
-  PQsetnonblocking(link->connection, 1);
-  PQsetNoticeReceiver(
-      link->connection,
-      [](void* self, const PGresult* notice) noexcept {
-        const auto& tell = static_cast<Connection*>(self)->options_.on_notice;
-        const char* state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
-        const char* message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
-        const char* severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
-        if (!tell || state == nullptr || message == nullptr) return;
-        // A role's client_min_messages may ask for what only a developer of the server reads.
-        if (severity != nullptr && severity[0] == 'D') return;
-        try {
-          tell(state, message);
-        } catch (...) {
-          // A listener that fails costs its message, never the statement.
-        }
-      },
-      this);
-  link_ = std::move(link);
+  link_ = std::make_unique<Link>(open_libpq(options_, limit, "UTF8"));
 }
 
 void Connection::send(const char* statement, std::span<const Parameter> parameters) {
@@ -369,14 +282,36 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
                          Clock::Length limit) {
   const Clock::Time until = BootClock::now() + limit;
   open(until, limit);
-  send(statement, parameters);
-  const std::shared_ptr<void> answer = receive(until);
-  check(answer);
+  if (!link_->converts_in_client) {
+    try {
+      return Result(Link::exchange(*this, statement, parameters, until));
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::bad_text || !link_ || link_->server_encoding() == "UTF8")
+        throw;
+    }
+    // One unconvertible row may have failed the statement, which was rolled back. Repeat it with
+    // the server's conversion turned off. Reconnect for that: SET would stay in a pooled session.
+    drop();
+    link_ = std::make_unique<Link>(open_libpq(options_, limit, "SQL_ASCII"));
+    link_->converts_in_client = true;
+  }
+  const input::Transcoder transcoder = Link::transcoder(*this, until);
+  const std::string encoded_statement = transcoder.to_server(statement);
+  std::vector<Parameter> encoded(parameters.begin(), parameters.end());
+  for (Parameter& parameter : encoded) {
+    if (parameter) parameter = transcoder.to_server(*parameter);
+  }
+  if (BootClock::now() >= until)
+    throw StoreError(StoreCode::unreachable, "connecting took too long");
+  const auto answer = Link::exchange(*this, encoded_statement.c_str(), encoded, until);
+  decode_fields(static_cast<PGresult*>(answer.get()), transcoder);
   return Result(answer);
 }
 
 void Connection::run(const std::string& script, Clock::Length limit) {
   const Clock::Time until = BootClock::now() + limit;
+  // A script's rows are not read, so the server can do the converting.
+  if (link_ && link_->converts_in_client) drop();
   open(until, limit);
   if (PQsendQuery(link_->connection, script.c_str()) == 0) {
     drop();

@@ -7,6 +7,7 @@
 
 #include "client/base/retry.hpp"
 #include "client/base/text.hpp"
+#include "client/input/transcoder.hpp"
 #include "client/pass/decision.hpp"
 #include "client/pass/renewal.hpp"
 #include "core/names.hpp"
@@ -24,6 +25,16 @@ constexpr Clock::Length commit_every = std::chrono::milliseconds(500);
 constexpr int silences_max = 3;
 constexpr Clock::Length give_back_limit = std::chrono::seconds(5);
 constexpr int give_back_tries = 3;
+
+// JSON cannot carry other bytes. A probe that received an altered id would not find the job's
+// worker, and might report a live job as dead.
+bool is_representable_in_json(const Target& target) {
+  const auto is_valid = [](const std::optional<std::string>& text) {
+    return !text || input::is_valid_utf8(*text);
+  };
+  return input::is_valid_utf8(target.id) && is_valid(target.run_id) && is_valid(target.status) &&
+         is_valid(target.source);
+}
 
 }  // namespace
 
@@ -81,6 +92,11 @@ void Pass::judge(const std::string& kind) {
     const auto known = kind == dispatch_kind ? decide_unprobed(target) : std::nullopt;
     if (known) {
       decided(at, known->verdict, *known);
+    } else if (!is_representable_in_json(target)) {
+      decide_about(at, {Verdict::unknown,
+                        Why::identity_unverifiable,
+                        "the row contains text that cannot be converted to UTF-8",
+                        {}});
     } else {
       group.places.push_back(at);
       targets.push_back(std::move(target));

@@ -1,0 +1,167 @@
+#include "client/base/libpq_connect.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/base/server_certificate.hpp"
+#include "client/input/url_parameters.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3 {
+
+namespace {
+
+constexpr std::string_view expired = "the server's certificate has expired";
+
+// libpq gives no SQLSTATE for a connection that was never made, and its message names hosts and
+// users. The phrases here are ours; the words looked for are those of the C locale. The first entry
+// that fits counts.
+StoreError why_unreachable(std::string_view message) {
+  struct Known {
+    std::string_view word;
+    StoreCode code;
+    std::string_view phrase;
+  };
+  // One by one: g++ 10 cannot take them all in.
+  constexpr StoreCode unreachable = StoreCode::unreachable, read_only = StoreCode::read_only;
+  constexpr StoreCode exhausted = StoreCode::exhausted, invalid = StoreCode::invalid;
+  constexpr StoreCode shutting_down = StoreCode::shutting_down;
+  static constexpr std::string_view bad_string = "the connection string is not valid";
+  static constexpr Known known[] = {
+      {"session is read-only", read_only, "no server takes writes"},
+      {"in hot standby mode", read_only, "no server takes writes"},
+      {"authentication failed", unreachable, "authentication failed"},
+      {"no password supplied", unreachable, "a password is needed"},
+      {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
+      {"starting up", shutting_down, "the server is starting up"},
+      {"shutting down", shutting_down, "the server is shutting down"},
+      {"too many", exhausted, "the server has too many connections"},
+      {"remaining connection slots", exhausted, "the server has too many connections"},
+      {"does not match host name", unreachable,
+       "the server's certificate is for another host name"},
+      {"does not support SSL", unreachable, "the server offers no TLS, and sslmode asks for it"},
+      {"root certificate file", unreachable,
+       "no root certificate to check the server's certificate"},
+      {"certificate has expired", unreachable, expired},
+      {"certificate verify failed", unreachable,
+       "no root certificate vouches for the server's certificate"},
+      {"timeout expired", unreachable, "connecting took too long"},
+      {"could not translate host name", unreachable, "the host name is not known"},
+      {"refused", unreachable, "the connection was refused"},
+      {"No such file", unreachable, "there is no server at this socket"},
+      {"invalid integer value", invalid, bad_string},
+      {"invalid port number", invalid, bad_string},
+      {"could not match", invalid,
+       "the connection string is not valid: its lists of hosts and ports differ in length"},
+      {"MULE_INTERNAL", unreachable, "the database encoding MULE_INTERNAL is not supported"},
+      {"definition of service", invalid, "the service is not defined"},
+      {"service file", invalid, "the service file cannot be used"},
+      {"SSL", unreachable, "the encrypted connection could not be made"},
+      {"certificate", unreachable, "the encrypted connection could not be made"},
+      {"role \"", unreachable, "the role does not exist or may not log in"},
+      {"database \"", unreachable, "the database does not exist or takes no connections"},
+  };
+  for (const std::string& keyword : input::libpq_keywords()) {
+    if (message.starts_with("invalid " + keyword + " ") ||
+        message.starts_with("invalid \"" + keyword + "\"") ||
+        message.find("for connection option \"" + keyword + "\"") != std::string_view::npos) {
+      return {invalid, fmt::format("{}: check the value of {}", bad_string, keyword)};
+    }
+  }
+  // What libpq refuses before it connects to any server begins with this word.
+  if (message.substr(0, 8) == "invalid ") return {invalid, bad_string};
+  for (const Known& entry : known) {
+    if (message.find(entry.word) != std::string_view::npos) return {entry.code, entry.phrase};
+  }
+  return {unreachable, "the database cannot be reached"};
+}
+
+using Parsed = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+
+// Null for what is no connection string.
+Parsed parse(const std::string& dsn) {
+  char* fault = nullptr;
+  Parsed parsed(PQconninfoParse(dsn.c_str(), &fault), PQconninfoFree);
+  PQfreemem(fault);
+  return parsed;
+}
+
+bool names_option(const std::string& dsn, std::string_view option) {
+  const Parsed parsed = parse(dsn);
+  if (!parsed) return false;
+  for (const PQconninfoOption* entry = parsed.get(); entry->keyword != nullptr; ++entry) {
+    if (option == entry->keyword) return entry->val != nullptr;
+  }
+  return false;
+}
+
+// A service file's own setting would be overruled by an explicit parameter, so a service gets none.
+bool may_set(const std::string& dsn, std::string_view option, const char* variable) {
+  if (variable != nullptr && std::getenv(variable) != nullptr) return false;
+  return std::getenv("PGSERVICE") == nullptr && !names_option(dsn, "service") &&
+         !names_option(dsn, option);
+}
+
+}  // namespace
+
+LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
+                           const char* client_encoding) {
+  std::vector<const char*> names, values;
+  const auto set = [&](const char* name, const char* value) {
+    names.push_back(name);
+    values.push_back(value);
+  };
+  // The order matters: the dsn overrules what comes before dbname.
+  set("keepalives_idle", "30");
+  set("keepalives_interval", "10");
+  set("keepalives_count", "3");
+  set("tcp_user_timeout", "30000");
+  set("fallback_application_name", options.application_name.c_str());
+  // For each host; libpq takes less than 2 for 2.
+  const std::string patience = std::to_string(
+      std::clamp<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(limit).count(), 2, 5));
+  if (may_set(options.dsn, "connect_timeout", "PGCONNECT_TIMEOUT")) {
+    set("connect_timeout", patience.c_str());
+  }
+  set("dbname", options.dsn.c_str());
+  // After it, what is not the user's choice.
+  if (options.read_write) set("target_session_attrs", "read-write");
+  set("client_encoding", client_encoding);
+  set(nullptr, nullptr);
+
+  LibpqConnection link(PQconnectdbParams(names.data(), values.data(), 1), PQfinish);
+  if (!link) throw std::bad_alloc();
+  if (PQstatus(link.get()) != CONNECTION_OK) {
+    const std::string_view message = PQerrorMessage(link.get());
+    // libpq before 16 says no more than this.
+    if (message.find("certificate verify failed\n") != std::string_view::npos &&
+        certificate_has_expired(names, values)) {
+      throw StoreError(StoreCode::unreachable, expired);
+    }
+    throw why_unreachable(message);
+  }
+  PQsetnonblocking(link.get(), 1);
+  PQsetNoticeReceiver(
+      link.get(),
+      [](void* self, const PGresult* notice) noexcept {
+        const auto& tell = static_cast<ConnectionOptions*>(self)->on_notice;
+        const char* state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+        const char* message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+        const char* severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+        if (!tell || state == nullptr || message == nullptr) return;
+        // A role's client_min_messages may ask for what only a developer of the server reads.
+        if (severity != nullptr && severity[0] == 'D') return;
+        try {
+          tell(state, message);
+        } catch (...) {
+          // A listener that fails costs its message, never the statement.
+        }
+      },
+      &options);
+  return link;
+}
+
+}  // namespace ql3
