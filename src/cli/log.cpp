@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/output.hpp"
+#include "client/input/secrets.hpp"
 
 namespace ql3::cli::log {
 
@@ -36,7 +37,8 @@ std::string now() {
 }
 
 std::string line_of(Rank rank, std::string_view text) {
-  return fmt::format("{} {} {}\n", now(), names[static_cast<int>(rank)], printable(text));
+  return fmt::format("{} {} {}\n", now(), names[static_cast<int>(rank)],
+                     printable(input::redact_secrets(text)));
 }
 
 // libpq prints what a server says while it connects, a collation that changed for instance.

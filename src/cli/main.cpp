@@ -19,7 +19,10 @@
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
 #include "cli/options/database.hpp"
+#include "cli/options/choice.hpp"
+#include "cli/options/usage_error.hpp"
 #include "cli/output.hpp"
+#include "client/input/secrets.hpp"
 
 // libldap and librtmp, which come with our libraries and are not used here, link GnuTLS. Its
 // initialization at load takes almost 1 MiB of resident memory; skipped here, it is done by whoever
@@ -42,7 +45,7 @@ int report(const StoreError& error) {
 }
 
 int refuse(const std::string& why) {
-  std::cerr << why << "\nRun with --help for more information.\n";
+  std::cerr << printable(input::redact_secrets(why)) << "\nRun with --help for more information.\n";
   return usage;
 }
 
@@ -50,25 +53,24 @@ int refuse(const std::string& why) {
 // all options is freed here.
 std::optional<int> read_command_line(int argc, char** argv, std::string& level, Run& run) {
   CLI::App program(
-      "ql3 judges targets that lost their owner, under claims that only one replica "
-      "at a time can hold, and dispatches an action at most once.\nExit codes: 0 done, converged; "
-      "1 not converged, stale, not sound; 2 usage; 3 not ready; 4 database unreachable; dispatch "
-      "has more.",
+      "Requeue jobs whose worker has died, and run commands at most once.\n"
+      "Run 'ql3 SUBCOMMAND --help' for options and examples.\n"
+      "Exit codes: 0 success; 1 work remains or a check failed; 2 usage error; 3 database not "
+      "ready; "
+      "4 database unreachable. Commands that run a program have additional codes.",
       "ql3");
   program.require_subcommand(1);
   program.set_version_flag("--version", "ql3 " QL3_VERSION);
-  program.add_option("--log-level", level, "what is logged on standard error")
-      ->check(CLI::IsMember({"debug", "info", "warning", "error"}))
+  program.add_option("--log-level", level, "minimum severity of messages on standard error")
+      ->transform(choice_of({"debug", "info", "warning", "error"}))
       ->capture_default_str();
   Command::add_all(program, run);
   try {
+    reject_split_dsn(std::vector<std::string>(argv, argv + argc));
     program.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    const std::vector<std::string> unknown = program.remaining();
-    if (program.get_subcommands().empty() && !unknown.empty() && unknown.front().front() != '-') {
-      return refuse(fmt::format("There is no command \"{}\"", printable(unknown.front())));
-    }
-    return program.exit(error) == 0 ? done : usage;
+    if (error.get_exit_code() == 0) return program.exit(error);
+    return refuse(describe_usage_error(program, error));
   }
   log::set_least(level);
   apply_database_url_fallback(*program.get_subcommands().front());
