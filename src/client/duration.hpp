@@ -12,8 +12,8 @@ namespace ql3 {
 
 using Milliseconds = std::chrono::milliseconds;
 
-// A whole number of 1 to 9 digits with one of the units ms, s, min, h and nothing else: no sign, no
-// space, no fraction. Nothing when the text is anything else.
+// Reads forms such as "500ms", "30 s", "1m30s", "1.5 hours", "01:30:00" and "PT90S". Returns
+// nullopt for a sign, a missing unit, months, years and the ambiguous "6M".
 QL3_API std::optional<Milliseconds> parse_duration(std::string_view text) noexcept;
 
 // The shortest exact form parse_duration reads back.
@@ -28,7 +28,7 @@ struct Rate {
   Milliseconds within;
 };
 
-// A whole number from 1 to 1,000,000 and /s, /min or /h. Nothing when the text is anything else.
+// A count from 1 to 1,000,000 per second, minute or hour, as in "100/minute"; otherwise nullopt.
 QL3_API std::optional<Rate> parse_rate(std::string_view text) noexcept;
 QL3_API std::string to_text(const Rate& rate);
 

@@ -14,15 +14,37 @@ TEST(Duration, ReadsEachUnit) {
   EXPECT_EQ(parse_duration("999999999h"), Milliseconds(999'999'999LL * 3'600'000));
 }
 
+TEST(Duration, ReadsCommonSpellings) {
+  for (const char* text : {"90 s", " 90s\r\n", "90S", "90sec", "90\u00a0seconds", "1m30s", "1M30S",
+                           "1.5m", "1 minute 30 seconds", ".025h", "00:01:30", "PT1M30S"}) {
+    EXPECT_EQ(parse_duration(text), Milliseconds(90'000)) << text;
+  }
+  for (const char* text : {"8d", "1w1d", "8 Days", "P8D", "P7DT24H"}) {
+    EXPECT_EQ(parse_duration(text), std::chrono::hours(192)) << text;
+  }
+}
+
+TEST(Duration, ReadsRates) {
+  for (const char* text : {"100/min", "100/minute", "100/m", " 100 / Min ", "100 per minute"}) {
+    EXPECT_EQ(to_text(parse_rate(text).value()), "100/min") << text;
+  }
+  for (const char* text : {"", "100", "100/", "100/M", "100/month", "1,000/min", "1.5/s", "0/s"}) {
+    EXPECT_FALSE(parse_rate(text)) << text;
+  }
+}
+
 TEST(Duration, RefusesEverythingElse) {
-  for (const char* text : {"", "5", "s", "-1s", "+1s", " 5s", "5s ", "5 s", "1.5s", "5S", "1e9s",
-                           "P1Y", "infinity", "NaN", "1000000000s", "5sec", "1m", "1d", "0x5s"}) {
+  for (const char* text :
+       {"",         "5",       "s",           "-1s",       "+1s",    "1e9s",  "P1Y",
+        "infinity", "NaN",     "1000000000s", "0x5s",      "6M",     "6M 2d", "3mo",
+        "P6M",      "PT",      "1,5s",        "1 000 s",   "1.2.3s", "1m30",  "1s1m",
+        "1:30",     "0:60:00", "0.5ms",       "999999999w"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }
 }
 
 TEST(Duration, WritesWhatItReads) {
-  for (const char* text : {"500ms", "5s", "2min", "1h", "90s", "1500ms", "0s"}) {
+  for (const char* text : {"500ms", "5s", "2min", "1h", "90s", "1500ms", "1000h1ms", "0s"}) {
     EXPECT_EQ(to_text(*parse_duration(text)), text);
   }
 }

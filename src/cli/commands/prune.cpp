@@ -1,5 +1,4 @@
 // ql3 prune and ql3 forget.
-#include <cctype>
 #include <memory>
 #include <string>
 
@@ -9,6 +8,7 @@
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/output.hpp"
+#include "cli/options/retention.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {
@@ -17,7 +17,7 @@ namespace {
 
 struct PruneOptions {
   DatabaseOptions database;
-  std::string older_than;  // as the server reads an interval
+  std::string older_than;
   int batch = 1000;
   bool dry_run = false;
 };
@@ -44,11 +44,12 @@ void remove_all(const DatabaseOptions& options, const char* what, const char* st
 }
 
 int prune(const PruneOptions& options) {
+  const std::string interval = retention_interval(options.older_than, options.database);
   if (only_said(options.dry_run, fmt::format("remove what has been over for {}, {} rows at a time",
                                              options.older_than, options.batch))) {
     return done;
   }
-  const Parameter parameters[] = {options.older_than, std::to_string(options.batch)};
+  const Parameter parameters[] = {interval, std::to_string(options.batch)};
   remove_all(options.database, "removed", "SELECT ql3.ql3_prune($1::interval, $2::integer)",
              parameters);
   return done;
@@ -65,38 +66,33 @@ int forget(const ForgetOptions& options) {
   return done;
 }
 
-// The server would take a bare number for seconds.
-std::string age_fault(const std::string& text) {
-  const unsigned char last = text.empty() ? '0' : static_cast<unsigned char>(text.back());
-  const bool has_unit = std::isalpha(last) != 0 || text.find(':') != std::string::npos;
-  return has_unit ? "" : fmt::format("\"{}\" has no unit: write it like \"30 days\"", text);
-}
-
-const Command prune_command(
-    Group::records, "prune",
-    "remove what has been over for long; decided dispatches leave a tombstone",
-    [](CLI::App& app) -> Run {
-      const auto options = std::make_shared<PruneOptions>();
-      app.add_option("--older-than", options->older_than, "like \"30 days\"; a month has no length")
-          ->check(age_fault)
-          ->required();
-      app.add_option("--batch", options->batch, "rows of one transaction")
-          ->check(CLI::Range(1, prune_batch_max))
-          ->capture_default_str();
-      add_dry_run(app, options->dry_run);
-      add_database_options(app, options->database);
-      return [options] { return prune(*options); };
-    });
+const Command prune_command(Group::records, "prune",
+                            "delete old history; pruned dispatches leave a tombstone",
+                            [](CLI::App& app) -> Run {
+                              const auto options = std::make_shared<PruneOptions>();
+                              app.add_option(
+                                     "--older-than", options->older_than,
+                                     "minimum age, such as 30d; months and years are not accepted")
+                                  ->type_name("TIME")
+                                  ->required();
+                              app.add_option("--batch", options->batch, "rows per transaction")
+                                  ->check(CLI::Range(1, prune_batch_max))
+                                  ->capture_default_str();
+                              add_dry_run(app, options->dry_run);
+                              add_database_options(app, options->database);
+                              app.footer("Example: ql3 prune --older-than 30d");
+                              return [options] { return prune(*options); };
+                            });
 
 const Command forget_command(
     Group::dispatches, "forget",
-    "remove the tombstones of a request, so that it can be dispatched anew",
-    [](CLI::App& app) -> Run {
+    "delete a request's tombstones, so that it can be dispatched again", [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ForgetOptions>();
       app.add_option("REQUEST", options->request, "the request uid")->required();
       add_reason(app, options->reason);
       add_consent_options(app, options->consent);
       add_database_options(app, options->database);
+      app.footer("Example: ql3 forget order-17 --reason 'erasure request' --yes");
       return [options] { return forget(*options); };
     });
 
