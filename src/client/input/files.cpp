@@ -1,7 +1,6 @@
 #include "client/input/files.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "client/base/process.hpp"
 #include "client/base/text.hpp"
 #include "client/input/typed_text.hpp"
 
@@ -34,11 +34,7 @@ bool has_utf16_bom(std::string_view content) {
 }
 
 std::string locate_script(const std::string& program) {
-  if (program.find('/') != std::string::npos) return program;
-  const char* const search_path = std::getenv("PATH");
-  std::istringstream directories(search_path == nullptr ? "" : search_path);
-  for (std::string directory; std::getline(directories, directory, ':');) {
-    const std::filesystem::path path = std::filesystem::path(directory) / program;
+  for (const std::string& path : program_paths(program)) {
     if (access(path.c_str(), X_OK) == 0) return path;
   }
   return {};

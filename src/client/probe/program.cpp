@@ -14,6 +14,7 @@
 
 #include "client/base/text.hpp"
 #include "client/clock.hpp"
+#include "client/input/files.hpp"
 #include "client/probe/json.hpp"
 
 namespace ql3 {
@@ -39,10 +40,23 @@ void read_some(Descriptor& from, Take take) {
   }
 }
 
+ChildProcess start_probe_process(const std::string& path,
+                                 const std::vector<std::string>& environment) {
+  try {
+    return ChildProcess(path, environment);
+  } catch (const std::system_error& error) {
+    const std::string problem = input::describe_script_problem(path);
+    if (problem.empty()) throw;
+    throw std::system_error(error.code(), fmt::format("cannot start {} ({})", path, problem));
+  }
+}
+
 }  // namespace
 
 ProbeProgram::ProbeProgram(const std::string& path, const std::vector<std::string>& environment)
-    : child_(path, environment), wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    : path_(path),
+      child_(start_probe_process(path, environment)),
+      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (!wake_.open()) {
     throw std::system_error(errno, std::generic_category(), "no descriptor for a probe");
   }
@@ -124,6 +138,10 @@ std::string ProbeProgram::end(std::string fault) {
   if (fault.empty() && ended_) fault = describe_end(status);
   ended_ = true;
   if (fault.empty()) return fault;
+  // With "#!/usr/bin/env sh" the process starts, and env fails.
+  if (const std::string problem = input::describe_script_problem(path_); !problem.empty()) {
+    fault += fmt::format(" ({})", problem);
+  }
   errors_.resize(errors_.find_last_not_of(" \t\r\n") + 1);
   if (!errors_.empty()) fault += fmt::format("; it said: {}", clean_text(errors_, errors_kept));
   return fault;

@@ -50,6 +50,7 @@ class ProbeProgram {
   void read_output();
   void read_errors();
 
+  std::string path_;
   ChildProcess child_;
   Descriptor wake_;
   std::string input_;
