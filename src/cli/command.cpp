@@ -12,6 +12,7 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/options/database.hpp"
 #include "cli/output.hpp"
 #include "client/base/text.hpp"
 #include "client/claim_token.hpp"
@@ -21,7 +22,7 @@ namespace ql3::cli {
 namespace {
 
 // In the order of Group.
-constexpr const char* headings[] = {"Subcommands", "Targets", "Dispatches", "Records"};
+constexpr const char* headings[] = {"Subcommands", "Jobs", "Dispatches", "Maintenance"};
 
 // Each file's constant enters itself, in no particular order.
 std::vector<const Command*>& commands() {
@@ -51,12 +52,8 @@ void Command::add_all(CLI::App& program, Run& run) {
 }
 
 void add_database_options(CLI::App& app, DatabaseOptions& into) {
-  app.add_option("--dsn", into.dsn,
-                 "control database, as a conninfo string or URI; what it leaves out comes from "
-                 "libpq's environment and service files")
-      ->envname("QL3_DSN")
-      ->check(blank_fault);
-  app.add_flag("--json", into.json, "answer in JSON");
+  app.add_option("--dsn", into.dsn, dsn_help)->envname("QL3_DSN")->check(blank_fault);
+  app.add_flag("--json", into.json, "print the result as JSON");
 }
 
 ConnectionOptions connection_to(const DatabaseOptions& options, const char* name) {
@@ -76,11 +73,11 @@ std::string blank_fault(const std::string& text) {
 }
 
 void add_reason(CLI::App& app, std::string& into) {
-  app.add_option("--reason", into, "why; kept in the audit trail")->required();
+  app.add_option("--reason", into, "reason to record in the audit log")->required();
 }
 
 void add_dry_run(CLI::App& app, bool& into) {
-  app.add_flag("--dry-run", into, "say what would be done");
+  app.add_flag("--dry-run", into, "show the action without performing it");
 }
 
 bool only_said(bool dry_run, std::string_view what) {
@@ -89,8 +86,9 @@ bool only_said(bool dry_run, std::string_view what) {
 }
 
 void add_consent_options(CLI::App& app, Consent& into) {
-  CLI::Option* const dry = app.add_flag("--dry-run", into.dry_run, "say what would be done");
-  app.add_flag("--yes", into.yes, "do it without asking")->excludes(dry);
+  CLI::Option* const dry =
+      app.add_flag("--dry-run", into.dry_run, "show the action without performing it");
+  app.add_flag("--yes", into.yes, "do not ask for confirmation")->excludes(dry);
 }
 
 bool agreed(const Consent& consent, std::string_view what) {

@@ -12,7 +12,8 @@ ABOUT = """
 The first SIGTERM or SIGINT gives back what was not started and lets the probe in flight finish within
 --grace; the second stops it at once. SIGHUP does nothing.
 .SH ENVIRONMENT
-libpq's own variables and service files fill what --dsn leaves out. Probes get PATH, HOME, USER, LOGNAME,
+QL3_DSN is the default for --dsn. Recovery commands fall back to DATABASE_URL; commands that send or change
+dispatches never do. libpq's variables and service files supply omitted parameters. Probes receive PATH, HOME, USER, LOGNAME,
 LANG, LC_*, TZ, TMPDIR and whatever begins with QL3_PROBE_. Under systemd (Type=notify) NOTIFY_SOCKET and
 WATCHDOG_USEC are heeded.
 .SH SEE ALSO
@@ -64,7 +65,7 @@ def page():
                              text=True).stdout.strip()
     top = help_of()
     yield f'.TH QL3 1 "" "{version}" "User Commands"'
-    yield ".SH NAME\nql3 \\- judges lost targets under fenced claims, dispatches at most once"
+    yield ".SH NAME\nql3 \\- requeue jobs whose worker has died, and run commands at most once"
     yield ".SH SYNOPSIS\n\\fBql3\\fR [OPTIONS] COMMAND ..."
     yield ".SH DESCRIPTION"
     for line in top[""]:

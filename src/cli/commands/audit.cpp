@@ -36,6 +36,11 @@ struct Verdict {
   bool held = false;
 };
 
+// The serializer replaces invalid bytes, which the parser would reject.
+std::string as_valid_utf8(const std::string& text) {
+  return nlohmann::json::parse(json_text(nlohmann::json(text))).get<std::string>();
+}
+
 void print(const AuditOptions& options, const Result& rows, int row) {
   const auto word = [&](int column) { return rows.optional_text(row, column); };
   if (options.database.json) {
@@ -49,7 +54,7 @@ void print(const AuditOptions& options, const Result& rows, int row) {
     json["event_id"] = rows.integer(row, 0);
     json["sound"] = rows.boolean(row, 11);
     for (const int column : {8, 9}) {
-      if (word(column)) json[names[column]] = nlohmann::json::parse(*word(column));
+      if (word(column)) json[names[column]] = nlohmann::json::parse(as_valid_utf8(*word(column)));
     }
     fmt::print("{}\n", json_text(json));
     return;
@@ -120,17 +125,17 @@ std::string make_digest(std::string& text) {
 }
 
 const Command audit_command(
-    Group::records, "audit",
-    "print the acts of operators and check that nobody changed the record: 0 or 1",
+    Group::records, "audit", "print the audit log and verify its hash chain",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<AuditOptions>();
       app.add_option("--since", options->since, "print the events after this number only");
       app.add_option("--holds", options->holds,
-                     "a digest kept elsewhere that some event must still have: nothing was cut off")
+                     "fail unless the log still contains this previously saved digest")
           ->transform(CLI::Validator(make_digest, ""))
           ->type_name("DIGEST");
-      app.add_flag("--quiet", options->quiet, "check only");
+      app.add_flag("--quiet", options->quiet, "verify without printing the events");
       add_database_options(app, options->database);
+      app.footer("Example: ql3 audit --since 120");
       return [options] { return audit(*options); };
     });
 

@@ -2,12 +2,16 @@
 #include <cstdio>
 #include <memory>
 #include <stdexcept>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/options/choice.hpp"
 #include "client/dispatch.hpp"
+#include "client/input/typed_text.hpp"
+#include "cli/log.hpp"
 
 namespace ql3::cli {
 
@@ -43,6 +47,11 @@ int record(const DispatchAct& of) {
   const DispatchRequest request = {of.request, of.item, of.action, of.arguments, "operator"};
   if (std::string fault = request_fault(request); !fault.empty()) {
     throw std::invalid_argument(fault);
+  }
+  for (const auto& [name, id] : {std::pair("REQUEST", of.request), std::pair("ITEM", of.item)}) {
+    if (const std::string edge = input::describe_invisible_edge(id); !edge.empty()) {
+      log::warn("{} {}, so it differs from the same id without that character", name, edge);
+    }
   }
   if (!agreed(of.consent, fmt::format("record that {} of item {}, request {}, ended {}: the item "
                                       "is closed by it",
@@ -112,58 +121,77 @@ std::shared_ptr<DispatchAct> declare_act(CLI::App& app) {
 }
 
 const Command override_command(
-    Group::dispatches, "override", "say what became of an attempt", [](CLI::App& app) -> Run {
+    Group::dispatches, "override", "set the outcome of a dispatch attempt manually",
+    [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
-      app.add_option("ATTEMPT", of->attempt, "its uuid, as ql3 explain shows it")->required();
-      app.add_option("OUTCOME", of->outcome, "what it is")
+      app.add_option("ATTEMPT", of->attempt, "UUID of the attempt, as shown by ql3 explain")
+          ->required();
+      app.add_option("OUTCOME", of->outcome, "actual outcome")
           ->required()
-          ->check(CLI::IsMember({"succeeded", "failed", "unknown", "not_sent"}));
-      app.add_option("--state", of->state, "the state you saw; another one is stale")
+          ->transform(choice_of({"succeeded", "failed", "unknown", "not_sent"}));
+      app.add_option("--state", of->state, "expected current state; nothing changes if it differs")
           ->required()
-          ->check(
-              CLI::IsMember({"claimed", "succeeded", "failed", "unknown", "not_sent", "released"}));
+          ->transform(
+              choice_of({"claimed", "succeeded", "failed", "unknown", "not_sent", "released"}));
+      app.footer(
+          "Example: ql3 override UUID succeeded --state unknown --reason 'found the charge'");
       return [of] { return override_attempt(*of); };
     });
 
-const Command record_command(
-    Group::dispatches, "record", "record an action that was found outside and has no attempt here",
-    [](CLI::App& app) -> Run {
-      const auto of = declare_act(app);
-      app.add_option("REQUEST", of->request, "request uid")->required();
-      app.add_option("ITEM", of->item, "item of the request")->required();
-      app.add_option("OUTCOME", of->outcome, "what it is")
-          ->required()
-          ->check(CLI::IsMember({"succeeded", "failed", "unknown"}));
-      app.add_option("--action", of->action, "the action")->required();
-      app.add_option("--arguments", of->arguments, "its arguments, a JSON object")->required();
-      return [of] { return record(*of); };
-    });
+const Command record_command(Group::dispatches, "record",
+                             "record an action that ran but has no dispatch attempt",
+                             [](CLI::App& app) -> Run {
+                               const auto of = declare_act(app);
+                               app.add_option("REQUEST", of->request, "request uid")->required();
+                               app.add_option("ITEM", of->item, "item of the request")->required();
+                               app.add_option("OUTCOME", of->outcome, "actual outcome")
+                                   ->required()
+                                   ->transform(choice_of({"succeeded", "failed", "unknown"}));
+                               app.add_option("--action", of->action, "the action")->required();
+                               app.add_option("--arguments", of->arguments,
+                                              "its arguments, a JSON object")
+                                   ->required()
+                                   ->transform([](const std::string& text) {
+                                     return std::string(input::without_bom(text));
+                                   });
+                               app.footer(
+                                   "Example: ql3 record order-17 payment succeeded --action charge "
+                                   "--arguments '{}' --reason restore");
+                               return [of] { return record(*of); };
+                             });
 
 const Command confirm_command(
-    Group::dispatches, "confirm-promotion",
-    "assert that the gap behind a promotion or restore is closed", [](CLI::App& app) -> Run {
+    Group::dispatches, "confirm-promotion", "allow dispatch again after a failover or restore",
+    [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
-      app.add_option("--system-identifier", of->system_identifier, "of the live server")
+      app.add_option("--system-identifier", of->system_identifier,
+                     "system identifier of the current primary")
           ->required();
-      app.add_option("--timeline", of->timeline, "the live timeline")->required();
-      app.add_option("--method", of->method, "what you assert; see docs/dispatch.md")
+      app.add_option("--timeline", of->timeline, "timeline of the current primary")->required();
+      app.add_option("--method", of->method, "why no dispatch can be missing; see docs/dispatch.md")
           ->required()
-          ->check(CLI::IsMember({"synchronous", "drained"}));
+          ->transform(choice_of({"synchronous", "drained"}));
+      app.footer(
+          "Example: ql3 confirm-promotion --system-identifier ID --timeline 2 --method synchronous "
+          "--reason failover");
       return [of] { return confirm_promotion(*of); };
     });
 
 const Command halt_command(Group::dispatches, "halt-dispatch",
-                           "halt every new claim and permit until unhalt-dispatch; never asks",
+                           "block new dispatches immediately, until unhalt-dispatch",
                            [](CLI::App& app) -> Run {
                              const auto of = declare_act(app);
-                             app.get_option("--yes")->description("never needed");
+                             app.get_option("--yes")->description(
+                                 "has no effect: this command never asks for confirmation");
+                             app.footer("Example: ql3 halt-dispatch --reason 'provider outage'");
                              return [of] { return halt(*of); };
                            });
 
 const Command unhalt_command(
-    Group::dispatches, "unhalt-dispatch", "end one halt made by hand", [](CLI::App& app) -> Run {
+    Group::dispatches, "unhalt-dispatch", "lift a manual halt", [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
-      app.add_option("HALT", of->halt, "what halt-dispatch answered")->required();
+      app.add_option("HALT", of->halt, "UUID printed by halt-dispatch")->required();
+      app.footer("Example: ql3 unhalt-dispatch UUID --reason 'outage resolved'");
       return [of] { return unhalt(*of); };
     });
 

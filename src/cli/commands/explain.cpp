@@ -47,12 +47,13 @@ int explain(const ExplainOptions& options) {
 }
 
 const Command explain_command(
-    Group::first_day, "explain", "why a target may be claimed or not, and the calls that change it",
+    Group::first_day, "explain", "explain the state of a job or dispatch, and how to change it",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ExplainOptions>();
-      app.add_option("KIND", options->kind, "the kind; dispatch for an attempt")->required();
-      app.add_option("ID", options->id, "the target, or the attempt's uuid")->required();
+      app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
+      app.add_option("ID", options->id, "job id, or UUID of the dispatch attempt")->required();
       add_database_options(app, options->database);
+      app.footer("Example: ql3 explain river 42");
       return [options] { return explain(*options); };
     });
 

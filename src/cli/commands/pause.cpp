@@ -38,17 +38,19 @@ int change_pause(const PauseOptions& options, std::string_view word) {
 
 Run declare_pause(CLI::App& app, const char* word) {
   const auto options = std::make_shared<PauseOptions>();
-  CLI::Option* const kind = app.add_option("KIND", options->kind, "the kind")->check(blank_fault);
+  CLI::Option* const kind =
+      app.add_option("KIND", options->kind, "kind of job")->check(blank_fault);
   app.add_flag("--all", options->all, "every kind")->excludes(kind);
   add_reason(app, options->reason);
   add_dry_run(app, options->dry_run);
   add_database_options(app, options->database);
+  app.footer(fmt::format("Example: ql3 {} river --reason maintenance", word));
   return [options, word] { return change_pause(*options, word); };
 }
 
-const Command pause_command(Group::targets, "pause", "stop claims and conclusions of a kind",
+const Command pause_command(Group::targets, "pause", "pause recovery for a kind of job",
                             [](CLI::App& app) { return declare_pause(app, "pause"); });
-const Command resume_command(Group::targets, "resume", "end the pause of a kind",
+const Command resume_command(Group::targets, "resume", "resume recovery for a kind of job",
                              [](CLI::App& app) { return declare_pause(app, "resume"); });
 
 }  // namespace

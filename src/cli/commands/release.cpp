@@ -11,6 +11,7 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/options/choice.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
 #include "client/candidates.hpp"
@@ -29,8 +30,8 @@ struct TargetOptions {
   std::string reason;
   // Which ones, where no id is given.
   bool all = false;
-  std::string state;     // the state they are in
-  std::string matching;  // a part of their reason or note; empty matches all
+  std::string state;     // only jobs in this state
+  std::string matching;  // only jobs whose reason or note contains this text; empty matches all
   int limit = page_size_max;
 };
 
@@ -179,39 +180,40 @@ Run declare_act(CLI::App& app, const TargetAct& what, const char* usual_state,
                 const std::vector<std::string>& states) {
   const auto options = std::make_shared<TargetOptions>();
   options->state = usual_state;
-  app.add_option("KIND", options->kind, "the kind")->required();
-  CLI::Option* const id = app.add_option("ID", options->id, "the target; or --all");
+  app.add_option("KIND", options->kind, "kind of job")->required();
+  CLI::Option* const id = app.add_option("ID", options->id, "job id; omit it with --all");
   CLI::Option* const version =
-      app.add_option("--version", options->version,
-                     "version the target must still have (default: the one it has now)")
+      app.add_option("--version", options->version, "expected version (default: the current one)")
           ->check(blank_fault)
           ->needs(id);
-  CLI::Option* const all =
-      app.add_flag("--all", options->all, "every target that the filter finds");
+  CLI::Option* const all = app.add_flag("--all", options->all, "all jobs that match the filters");
   all->excludes(id)->excludes(version);
-  app.add_option("--state", options->state, "with --all: the state they are in")
-      ->check(CLI::IsMember(states))
+  app.add_option("--state", options->state, "with --all: only jobs in this state")
+      ->transform(choice_of(states))
       ->capture_default_str()
       ->needs(all);
-  app.add_option("--matching", options->matching, "with --all: a part of their reason or note")
+  app.add_option("--matching", options->matching,
+                 "with --all: only jobs whose reason or note contains this text")
       ->check(blank_fault)
       ->needs(all);
-  app.add_option("--limit", options->limit, "with --all: how many at most")
+  app.add_option("--limit", options->limit, "with --all: maximum number of jobs")
       ->check(CLI::Range(1, page_size_max))
       ->capture_default_str()
       ->needs(all);
   add_reason(app, options->reason);
   add_consent_options(app, options->consent);
   add_database_options(app, options->database);
+  app.footer(fmt::format("Example: ql3 {} river 42 --reason 'checked manually'", app.get_name()));
   return [options, &what] { return act_on_target(*options, what); };
 }
 
 const Command release_command(
-    Group::targets, "release", "make parked or waiting targets claimable again", [](CLI::App& app) {
+    Group::targets, "release", "return parked or waiting jobs to automatic recovery",
+    [](CLI::App& app) {
       return declare_act(app, releasing, "manual", {"manual", "retry", "resolved"});
     });
 const Command park_command(
-    Group::targets, "park", "take targets away from the supervisors", [](CLI::App& app) {
+    Group::targets, "park", "exclude jobs from automatic recovery", [](CLI::App& app) {
       return declare_act(app, parking, "retry", {"available", "claimed", "retry", "resolved"});
     });
 

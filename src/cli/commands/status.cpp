@@ -191,10 +191,11 @@ int status(const DatabaseOptions& options) {
   return done;
 }
 
-const Command status_command(Group::first_day, "status", "what is going on, on one screen",
+const Command status_command(Group::first_day, "status", "summarize jobs, claims and dispatches",
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);
+                               app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
                                return [options] { return status(*options); };
                              });
 

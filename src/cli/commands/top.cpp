@@ -14,6 +14,7 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/options/choice.hpp"
 #include "cli/output.hpp"
 #include "cli/top/feed.hpp"
 #include "cli/top/terminal.hpp"
@@ -163,22 +164,22 @@ int top(const TopOptions& options) {
 }
 
 const Command top_command(
-    Group::targets, "top",
-    "held, waiting and parked targets and open dispatches, live; one look elsewhere than at a "
-    "terminal",
+    Group::targets, "top", "monitor claimed, waiting and parked jobs and open dispatches",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<TopOptions>();
       add_duration(app, "--interval", options->interval, Milliseconds(250), std::chrono::hours(1),
-                   "time between two looks (default 2s)");
-      app.add_option("--order", options->order, "what comes first")
-          ->check(CLI::IsMember({"age", "failures", "kind", "state", "owner"}))
+                   "refresh interval (default 2s)");
+      app.add_option("--order", options->order, "sort order")
+          ->transform(choice_of({"age", "failures", "kind", "state", "owner"}))
           ->capture_default_str();
-      app.add_option("--filter", options->filter, "only rows that have this text");
-      app.add_flag("--once", options->once, "one look, also at a terminal");
+      app.add_option("--filter", options->filter, "show only rows that contain this text");
+      app.add_flag("--once", options->once,
+                   "print one snapshot (the default if stdout is not a terminal)");
       add_database_options(app, options->database);
       app.footer(
           "Keys: q quit, arrows and pages select, a f k s o order by age, failures, kind, state, "
-          "owner (again: reversed), / filter, r release the selected target, space look now.");
+          "owner (again: reversed), / filter, r release the selected job, space refresh.\n"
+          "Example: ql3 top --order failures");
       return [options] { return top(*options); };
     });
 

@@ -50,11 +50,11 @@ int verify(const DatabaseOptions& options) {
   return result.rows() == 0 ? done : not_converged;
 }
 
-const Command verify_command(Group::records, "verify",
-                             "rows that break a promise: 0 when there are none, else 1",
+const Command verify_command(Group::records, "verify", "list rows that violate ql3's invariants",
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);
+                               app.footer("Example: ql3 verify --json");
                                return [options] { return verify(*options); };
                              });
 
