@@ -8,6 +8,11 @@ using namespace ql3::fuzz;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view value = bytes(data, size);
+  if (const std::optional<Rate> rate = parse_rate(value)) {
+    const std::optional<Rate> again = parse_rate(to_text(*rate));
+    require(again && again->count == rate->count && again->within == rate->within,
+            "a rate survives a round trip");
+  }
   const std::optional<Milliseconds> read = parse_duration(value);
   const std::string fault = duration_fault(value, std::chrono::seconds(1), std::chrono::hours(1));
   if (!read) {
