@@ -1,0 +1,16 @@
+// The state in which the wrapper was started, and which the worker must find.
+#pragma once
+
+#include <csignal>
+
+#include <sys/types.h>
+
+namespace ql3::cli::wrapper {
+
+struct Inherited {
+  sigset_t signal_mask;
+  sighandler_t child_handler;  // SIG_DFL or SIG_IGN
+  pid_t process_group;
+};
+
+}  // namespace ql3::cli::wrapper

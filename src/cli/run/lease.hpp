@@ -1,0 +1,57 @@
+// The lease as the keeper knows it, and the kernel timer that enforces it if the keeper cannot.
+#pragma once
+
+#include <ctime>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "client/base/process.hpp"
+#include "client/clock.hpp"
+
+namespace ql3::cli::wrapper {
+
+// The renewal thread writes it, and the keeper's main thread acts on it. No method waits for I/O.
+class Lease {
+ public:
+  struct State {
+    std::optional<Clock::Time> end;  // nothing: there is no lease to enforce
+    bool attempted = false;          // the first attempt to register is over
+    std::string failure;             // why the last renewal failed, if it did
+    std::string lost;                // if not empty, why the worker must be killed
+  };
+
+  explicit Lease(Clock::Length watchdog_delay);
+  ~Lease();
+  Lease(const Lease&) = delete;
+  Lease& operator=(const Lease&) = delete;
+
+  // The watchdog follows before this returns.
+  void set_end(std::optional<Clock::Time> end);
+  void finish_attempt(std::string failure);
+  void lose(std::string reason);
+  bool is_lost();
+
+  // The watchdog kills this process with SIGKILL some time after the end of the lease, even if the
+  // process is stopped. Turn it off only while the worker cannot run.
+  void set_watchdog(bool on);
+
+  // Readable after a change, until the next state().
+  int changes() const { return changes_.number(); }
+  State state();
+
+ private:
+  void update_timer();
+
+  std::mutex mutex_;
+  State state_;
+  Clock::Length watchdog_delay_;
+  bool watchdog_on_ = true;
+  timer_t watchdog_{};
+  Descriptor changes_;
+};
+
+// A timer setting that fires once at `moment`, or never.
+itimerspec timer_setting(std::optional<Clock::Time> moment);
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,117 @@
+#include "cli/run/outer.hpp"
+
+#include <cerrno>
+#include <csignal>
+#include <thread>
+#include <tuple>
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/log.hpp"
+#include "cli/run/descendants.hpp"
+#include "cli/run/exit_record.hpp"
+#include "cli/run/inherited.hpp"
+#include "cli/run/keeper.hpp"
+#include "cli/run/registry.hpp"
+#include "cli/run/system.hpp"
+#include "client/base/process.hpp"
+
+namespace ql3::cli::wrapper {
+
+namespace {
+
+void send_to_keeper(int pipe, int signal) {
+  const auto byte = static_cast<unsigned char>(signal);
+  std::ignore = write(pipe, &byte, 1);
+}
+
+// Takes the default action of a job control signal. The kernel ignores it where no shell could
+// continue this process.
+void stop_like_worker(int signal) {
+  sigset_t one;
+  sigemptyset(&one);
+  sigaddset(&one, signal);
+  raise(signal);
+  sigprocmask(SIG_UNBLOCK, &one, nullptr);
+  sigprocmask(SIG_BLOCK, &one, nullptr);
+}
+
+// Returns the keeper's wait status.
+int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals) {
+  for (;;) {
+    siginfo_t info{};
+    const int signal = sigwaitinfo(&signals, &info);
+    if (signal == SIGCHLD) {
+      int status = 0;
+      for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
+        if (child == keeper) return status;
+      }
+    } else if (signal > 0 && info.si_pid == keeper) {
+      stop_like_worker(signal);
+      if (signal == SIGTSTP) send_to_keeper(pipe, SIGCONT);
+    } else if (signal > 0) {
+      send_to_keeper(pipe, signal);
+    }
+  }
+}
+
+void kill_and_reap_orphans() {
+  for (;;) {
+    signal_descendants(SIGKILL);
+    pid_t child = 0;
+    do {
+      child = waitpid(-1, nullptr, WNOHANG | __WALL);
+    } while (child > 0);
+    if (child < 0 && errno == ECHILD) return;
+    std::this_thread::sleep_for(Milliseconds(20));
+  }
+}
+
+// A calling script cannot read from a terminal that still belongs to the worker's group.
+void take_back_terminal() {
+  const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+  if (foreground > 1 && kill(-foreground, 0) < 0 && errno == ESRCH) {
+    tcsetpgrp(STDIN_FILENO, getpgrp());
+  }
+}
+
+}  // namespace
+
+int run_outer(const Launch& launch) {
+  // Rejects a malformed connection string before anything starts. It does not connect yet.
+  Registry registry(launch);
+
+  Inherited inherited{};
+  sigset_t all;
+  sigfillset(&all);
+  sigprocmask(SIG_SETMASK, &all, &inherited.signal_mask);
+  inherited.child_handler = std::signal(SIGCHLD, SIG_DFL);
+  inherited.process_group = getpgrp();
+  checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
+
+  // The read end stays open here too, so that writing never raises SIGPIPE.
+  Pipe relay = Pipe::make();
+  checked(fcntl(relay.write_end.number(), F_SETFL, O_NONBLOCK), "fcntl(O_NONBLOCK)");
+  const pid_t keeper = checked(fork(), "fork");
+  if (keeper == 0) {
+    relay.write_end.close();
+    run_keeper(launch, inherited, relay.read_end.number());
+  }
+
+  const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all);
+  if (WIFEXITED(status)) {
+    take_back_terminal();
+    return WEXITSTATUS(status);
+  }
+  kill_and_reap_orphans();
+  take_back_terminal();
+  log::warn(
+      "killing the worker: the keeper process of ql3 run died of signal {}{}", WTERMSIG(status),
+      WTERMSIG(status) == SIGKILL ? " (it was killed, or paused for longer than the lease)" : "");
+  record_and_exit(launch, registry, SIGKILL, [] { return true; });
+}
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,49 @@
+// Registers the incarnation and renews its lease in every table. It may block on the database, so
+// it never runs on the thread that freezes the worker.
+#pragma once
+
+#include <map>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "cli/run/launch.hpp"
+#include "cli/run/lease.hpp"
+#include "cli/run/registry.hpp"
+
+namespace ql3::cli::wrapper {
+
+class Renewer {
+ public:
+  Renewer(const Launch& launch, Registry& registry, Lease& lease)
+      : launch_(launch), registry_(registry), lease_(lease) {}
+
+  void run(const std::stop_token& stop);
+  bool registered() const { return !tables_.empty(); }
+
+ private:
+  struct Registration {
+    Clock::Time lease_end;
+    Clock::Time prune_at = {};
+    bool release_due = false;
+  };
+
+  void renew_all();
+  void forget_dropped(const std::vector<IncarnationTable>& existing);
+  void enroll(const std::string& table);
+  void renew(const std::string& table);
+  void clean_up(const std::string& table, Registration& registration);
+  void publish();
+  void warn(const std::string& message);
+
+  const Launch& launch_;
+  Registry& registry_;
+  Lease& lease_;
+  std::map<std::string, Registration> tables_;
+  std::string failure_;  // of a renewal in this round
+  std::set<std::string> warnings_;
+  std::set<std::string> previous_warnings_;
+};
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,136 @@
+#include "cli/run/worker_tree.hpp"
+
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/log.hpp"
+#include "cli/run/descendants.hpp"
+#include "cli/run/system.hpp"
+#include "client/input/files.hpp"
+
+namespace ql3::cli::wrapper {
+
+namespace {
+
+[[noreturn]] void become_worker(Launch launch, const Inherited& inherited, Pipe& gate) {
+  // Covers a command that leaves its process group.
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  std::signal(SIGCHLD, inherited.child_handler);
+  sigprocmask(SIG_SETMASK, &inherited.signal_mask, nullptr);
+  gate.write_end.close();
+  char go = 0;
+  if (read(gate.read_end.number(), &go, 1) != 1) _exit(EXIT_FAILURE);
+
+  for (const auto& [name, value] : launch.environment) setenv(name.c_str(), value.c_str(), 1);
+  std::vector<char*> arguments;
+  arguments.reserve(launch.command.size() + 1);
+  for (std::string& word : launch.command) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  execvp(launch.command.front().c_str(), arguments.data());
+  const int error = errno;
+  log::error("cannot execute \"{}\": {}", launch.command.front(), std::strerror(error));
+  const std::string problem = input::describe_script_problem(launch.command.front());
+  if (!problem.empty()) log::error("{}", problem);
+  _exit(error == ENOENT ? 127 : 126);
+}
+
+// Closing either end of this pipe makes the kernel send SIGKILL on behalf of the other end.
+Pipe pipe_that_kills(pid_t group) {
+  Pipe pipe = Pipe::make();
+  for (const int end : {pipe.read_end.number(), pipe.write_end.number()}) {
+    checked(fcntl(end, F_SETOWN, -group), "fcntl(F_SETOWN)");
+    checked(fcntl(end, F_SETSIG, SIGKILL), "fcntl(F_SETSIG)");
+    checked(fcntl(end, F_SETFL, O_ASYNC), "fcntl(O_ASYNC)");
+  }
+  return pipe;
+}
+
+}  // namespace
+
+WorkerTree::WorkerTree(const Launch& launch, const Inherited& inherited)
+    : outer_group_(inherited.process_group) {
+  command_ = checked(fork(), "fork");
+  if (command_ == 0) become_worker(launch, inherited, gate_);
+  checked(setpgid(command_, command_), "setpgid");
+  death_guard_ = pipe_that_kills(command_);
+}
+
+void WorkerTree::start() {
+  hand_over_terminal();
+  std::ignore = write(gate_.write_end.number(), "g", 1);
+  gate_.write_end.close();
+}
+
+bool WorkerTree::reap() {
+  for (;;) {
+    int status = 0;
+    const pid_t child = waitpid(-1, &status, WNOHANG | WUNTRACED | __WALL);
+    if (child <= 0) return child == 0 || errno != ECHILD;
+    if (child != command_ || status_) continue;
+    if (WIFSTOPPED(status)) {
+      report_stop(WSTOPSIG(status));
+    } else {
+      status_ = status;
+    }
+  }
+}
+
+void WorkerTree::forward(int signal) const {
+  if (status_) {
+    signal_descendants(signal);
+  } else if (signal == SIGCONT) {
+    hand_over_terminal();
+    signal_group(signal);
+  } else {
+    ::kill(command_, signal);
+  }
+}
+
+bool WorkerTree::freeze() const {
+  signal_group(SIGSTOP);
+  // Ctrl-C must reach a process that can act on it.
+  if (tcgetpgrp(STDIN_FILENO) == command_) tcsetpgrp(STDIN_FILENO, outer_group_);
+  return stop_descendants();
+}
+
+void WorkerTree::resume() const {
+  hand_over_terminal();
+  signal_group(SIGCONT);
+  signal_descendants(SIGCONT);
+}
+
+void WorkerTree::kill() const {
+  signal_group(SIGKILL);
+  signal_descendants(SIGKILL);
+}
+
+void WorkerTree::signal_group(int signal) const {
+  // The group's number cannot have been reused while one of our children is a member.
+  siginfo_t unused{};
+  if (waitid(P_PGID, static_cast<id_t>(command_), &unused, WEXITED | WNOHANG | WNOWAIT) == 0) {
+    ::kill(-command_, signal);
+  }
+}
+
+void WorkerTree::hand_over_terminal() const {
+  if (tcgetpgrp(STDIN_FILENO) == outer_group_) tcsetpgrp(STDIN_FILENO, command_);
+}
+
+// The shell watches the outer process, so that one must stop too after Ctrl-Z.
+void WorkerTree::report_stop(int signal) const {
+  if (signal == SIGSTOP || tcgetpgrp(STDIN_FILENO) < 0) return;
+  // For kill(), -1 and 0 are not the numbers of groups.
+  ::kill(outer_group_ > 1 ? -outer_group_ : getppid(), signal);
+}
+
+}  // namespace ql3::cli::wrapper
