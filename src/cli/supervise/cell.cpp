@@ -142,7 +142,7 @@ void Cell::first_look() {
   }
   if (!supervisor_) assemble(preset_kinds(number_, connection));
   candidates_.observe(1, supervisor_->kinds(), first_look_limit);
-  if (!options_.dry_run) presence_.start(duties_, is_for_good());
+  presence_.start(duties_, is_for_good());
 }
 
 bool Cell::is_for_good() const {

@@ -35,7 +35,7 @@ Presence::Presence(ConnectionOptions connection, std::string owner, Tell listene
 
 Presence::~Presence() {
   thread_.reset();
-  if (steady_since_) beat(true);
+  if (continuous_ && steady_since_) beat(true);
 }
 
 void Presence::start(std::vector<Duty> duties, bool continuous) {
@@ -45,7 +45,7 @@ void Presence::start(std::vector<Duty> duties, bool continuous) {
   // be stored before any work begins.
   const bool has_place = std::any_of(duties_.begin(), duties_.end(),
                                      [](const Duty& duty) { return !duty.place.empty(); });
-  if (has_place) send(false);
+  if (has_place) send(!continuous);
   if (!continuous) return;
   const Clock::Time begun = BootClock::now() - (has_place ? Clock::Length() : presence_period);
   thread_.emplace(boot_clock(), begun, presence_period,
@@ -97,7 +97,7 @@ bool Presence::may_run(const std::string& kind, const std::string& place) {
   const Clock::Time known_since = known_since_.try_emplace(place, now).first->second;
   if (!continuous_ && (last_beat_ < known_since || now - last_beat_ > presence_period)) {
     lock.unlock();
-    send(false);
+    send(true);
     lock.lock();
   }
   if (!steady_since_ || last_beat_ < known_since || now - last_beat_ > presence_gap_max)

@@ -29,7 +29,7 @@ class Presence {
   ~Presence();
 
   // May throw StoreError, and may then be called again. A run that ends by itself is not
-  // `continuous`, and sends a heartbeat only when a probe depends on it.
+  // `continuous`, records itself as stopped, and only when a probe depends on presence.
   void start(std::vector<Duty> duties, bool continuous);
 
   // True unless the place is known to have no supervisor. Thread rule: any thread.
