@@ -2,6 +2,7 @@
 // attempt.
 #include <algorithm>
 
+#include "core/dispatch_result.hpp"
 #include "pg/dispatch/attempts.hpp"
 #include "pg/dispatch/lineage.hpp"
 #include "pg/dispatch/prune.hpp"
@@ -142,7 +143,10 @@ Datum dispatch_settle(FunctionCallInfo fcinfo) {
   arguments const given(fcinfo);
   writer_name const who = read_writer(given, 2, 3);
   settle_words how{read_outcome(given.text(4, "outcome"), true), {}, {}};
-  if (std::optional<std::string_view> const detail = given.maybe_text(5)) how.detail = kept_note(*detail);
+  if (std::optional<std::string_view> const detail = given.maybe_text(5)) {
+    bool const is_result = how.value == outcome::succeeded && is_json_result(*detail);
+    how.detail = is_result ? storable_json_result(*detail) : kept_note(*detail);
+  }
   if (!given.is_null(6)) how.permit = read_token(given, 6, "permit");
   return as_writer("ql3_dispatch_settle", who.name, [&] { return settle(who, how); });
 }

@@ -1,0 +1,26 @@
+// The format in which a succeeded dispatch stores its action's return value in `detail`.
+// The Python and Go clients implement the same format; see "Stored results" in docs/dispatch.md.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace ql3 {
+
+inline constexpr std::string_view json_result_prefix = "ql3:json:";
+inline constexpr std::string_view result_too_large = "ql3:omitted:too_large";
+
+// Bytes of JSON after the prefix. Escaping non-ASCII characters at most triples their size, so any
+// 64 KiB of UTF-8 JSON fit.
+inline constexpr std::size_t json_result_max = 262'144;
+
+constexpr bool is_json_result(std::string_view detail) noexcept {
+  return detail.starts_with(json_result_prefix);
+}
+
+// Truncated JSON is useless or misleading, so a result is stored whole or replaced by a marker.
+constexpr std::string_view storable_json_result(std::string_view detail) noexcept {
+  return detail.size() <= json_result_prefix.size() + json_result_max ? detail : result_too_large;
+}
+
+}  // namespace ql3
