@@ -32,7 +32,8 @@ int exit_code_of(const DispatchReport& report) noexcept {
       return report.what == outcome::failed ? recorded_failure : unknown;
     case DispatchEnd::concluded:
       // Who repeats a request that failed before has to learn it.
-      return report.called || report.what == outcome::succeeded ? concluded : recorded_failure;
+      if (!is_definite(report.what)) return unknown;
+      return report.what == outcome::succeeded ? concluded : recorded_failure;
     case DispatchEnd::foreign: return foreign;
     case DispatchEnd::identity_conflict: return identity_conflict;
     case DispatchEnd::halted: return halted;

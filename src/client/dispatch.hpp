@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -78,6 +80,8 @@ QL3_API std::string request_fault(const DispatchRequest& request);
 // invocation that has sent `not_sent`, and never on a server whose log went backwards meanwhile.
 // A result of the call is kept in memory and stored however long that takes.
 // Thread rule: one dispatch at a time; `store` and `extending` are used by nobody else meanwhile.
+// A call may itself dispatch other items. Its CallResult must describe its own effects: an inner
+// `not_sent` or `failed` says nothing about what the outer call did before.
 class QL3_API Dispatcher {
  public:
   // `extending` says that the call still runs, from a thread of its own: another connection.
@@ -95,6 +99,8 @@ class QL3_API Dispatcher {
   const DispatchOptions options_;
   const Tell listener_;
   Clock& clock_;
+  // Nested dispatches share `extending`, each from its own heartbeat thread.
+  std::shared_ptr<std::mutex> extending_mutex_ = std::make_shared<std::mutex>();
 };
 
 }  // namespace ql3

@@ -213,6 +213,51 @@ TEST_F(DispatchTest, OtherVerdictsMeanNoPermitAndNoCall) {
   EXPECT_EQ(store.count("permit") + store.count("settle"), 0);
 }
 
+TEST_F(DispatchTest, AnUnexpectedStateIsUnknown) {
+  for (const char* state : {"claimed", "released", "unknown", "", "from_a_later_version"}) {
+    store.on_claim = [state](int) {
+      return ClaimAnswer{ClaimVerdict::concluded, state, "it was not sent", {1, 1}};
+    };
+    const DispatchReport report = dispatch();
+    EXPECT_EQ(report.end, DispatchEnd::left) << state;
+    EXPECT_EQ(report.detail.find("not sent"), std::string::npos) << state;
+  }
+  EXPECT_EQ(calls, 0);
+}
+
+TEST_F(DispatchTest, AConflictReportedByAnOldExtensionIsNoSuccess) {
+  store.on_claim = [](int) {
+    return ClaimAnswer{ClaimVerdict::concluded,
+                       "succeeded",
+                       "a new request uid; it was another \"action\"",
+                       {1, 1}};
+  };
+  const DispatchReport report = dispatch();
+  EXPECT_EQ(report.end, DispatchEnd::identity_conflict);
+  EXPECT_FALSE(report.what.has_value());
+  EXPECT_NE(report.detail.find("succeeded"), std::string::npos);
+  EXPECT_EQ(report.detail.find("request uid"), std::string::npos);
+}
+
+TEST_F(DispatchTest, ANestedNotSentDoesNotReleaseTheOuterItem) {
+  Dispatcher dispatcher(store, extending, options, listener, clock);
+  DispatchRequest inner = request;
+  inner.item = "receipt";
+  const DispatchReport report =
+      dispatcher.dispatch(request, [&](const DispatchStop&) -> CallResult {
+        const DispatchReport mail = dispatcher.dispatch(inner, [](const DispatchStop&) {
+          return CallResult{outcome::not_sent, "connection refused", false};
+        });
+        throw std::runtime_error(mail.detail);
+      });
+  EXPECT_EQ(report.end, DispatchEnd::left);
+  const auto settles = store.messages("settle");
+  ASSERT_EQ(settles.size(), 2U);
+  EXPECT_EQ(settles[0].word, "not_sent");
+  EXPECT_EQ(settles[1].word, "unknown");
+  EXPECT_NE(settles[0].token, settles[1].token);
+}
+
 TEST_F(DispatchTest, AnUnansweredClaimIsFreedBeforeAnotherVerdictIsReported) {
   for (const ClaimVerdict verdict :
        {ClaimVerdict::identity_conflict, ClaimVerdict::foreign, ClaimVerdict::halted}) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <csignal>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -17,8 +18,10 @@
 #include "cli/readiness.hpp"
 #include "cli/signals.hpp"
 #include "client/base/retry.hpp"
+#include "client/dispatch/output_relay.hpp"
 #include "client/dispatch/program.hpp"
 #include "client/dispatch_pg_store.hpp"
+#include "client/input/typed_text.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {
@@ -27,7 +30,10 @@ namespace {
 
 // As in docs/dispatch.md.
 constexpr char requests[] =
-    R"(A request uid is made of what is wanted, in the same words at every repeat:
+    R"(Example:
+  ql3 dispatch --done-ok --request order-17 --item payment --action charge -- ./charge 17
+
+Request uid and item form an idempotency key. Derive them from the operation:
   a payment                   --request order-17 --item payment
   a mail                      --request order-17-shipped --item ada@example.org
   a scheduled job             --request backup-2026-12-17T03:00Z --item db-main
@@ -37,11 +43,10 @@ constexpr char requests[] =
 )";
 
 constexpr char exit_codes[] =
-    "Exit codes: 0 the program succeeded and that is stored; 10 it failed, now or before; 11 "
-    "another attempt has the item; 12 it succeeded before, and nothing was run; 13 the item is "
-    "known with another action or other arguments; 14 dispatch is halted until an operator has "
-    "spoken; 15 nobody knows whether it happened: look before you use a new request uid; 16 not "
-    "sent, may be tried again; 2 usage; 3 not ready; 4 database unreachable, nothing was run.";
+    "Exit codes: 0 succeeded; 10 failed, now or before; 11 busy: another attempt has the item; 12 "
+    "succeeded before (0 with --done-ok); 13 conflict: the item is recorded with another action or "
+    "other arguments; 14 dispatch is halted; 15 unknown outcome: check the external system; 16 not "
+    "sent, safe to retry; 2 usage error; 3 database not ready; 4 database unreachable.";
 
 struct DispatchCommand {
   DatabaseOptions database;
@@ -50,6 +55,7 @@ struct DispatchCommand {
   std::vector<int> not_sent_statuses;
   std::vector<std::string> failed_statuses;  // numbers, or "any"
   bool pass_input = false;
+  bool done_ok = false;
   std::vector<std::string> command;
 };
 
@@ -70,14 +76,16 @@ std::vector<int> statuses_of(const std::vector<std::string>& words) {
   return statuses;
 }
 
-ProgramOptions program_of(const DispatchCommand& options) {
+ProgramOptions program_of(const DispatchCommand& options, const std::optional<OutputRelay>& relay) {
   const DispatchRequest& request = options.request;
   return {options.command,
           options.not_sent_statuses,
           statuses_of(options.failed_statuses),
           options.pass_input,
           {"QL3_REQUEST_UID=" + request.request_uid, "QL3_ITEM=" + request.item,
-           "QL3_ACTION=" + request.action, "QL3_ARGUMENTS=" + request.arguments}};
+           "QL3_ACTION=" + request.action, "QL3_ARGUMENTS=" + request.arguments},
+          relay ? relay->output() : -1,
+          relay ? relay->errors() : -1};
 }
 
 void print_json(const DispatchCommand& options, const DispatchReport& report, int code) {
@@ -130,8 +138,14 @@ void tell(const DispatchReport& report) {
 // The program writes to our standard output, so people read the result on standard error; for
 // machines it is the last line of standard output.
 int reported(const DispatchCommand& options, const DispatchReport& report) {
-  const int code = exit_code_of(report);
-  tell(report);
+  int code = exit_code_of(report);
+  // If the program ran, `concluded` means that an operator recorded an outcome meanwhile.
+  if (options.done_ok && code == concluded && !report.called) {
+    code = recorded_success;
+    log::info("the item succeeded before; the program was not run");
+  } else {
+    tell(report);
+  }
   if (options.database.json) print_json(options, report, code);
   return code;
 }
@@ -170,9 +184,12 @@ void check_statuses(const DispatchCommand& options) {
 
 int dispatch(DispatchCommand& options) {
   check_statuses(options);
+  options.request.arguments = std::string(input::without_bom(options.request.arguments));
   if (options.request.writer.empty()) options.request.writer = default_owner();
   // A parent that ignores SIGCHLD passes that on, and the exit status of the program would be lost.
   std::signal(SIGCHLD, SIG_DFL);
+  std::optional<OutputRelay> relay;
+  if (options.database.json) relay.emplace();
   const SignalWatch signals(
       "stopping: nothing more is started; a program that runs is not ended, its outcome is kept. "
       "A second signal leaves both",
@@ -181,18 +198,20 @@ int dispatch(DispatchCommand& options) {
     throw std::invalid_argument(fault);
   }
   if (const auto refused = refusal(options, signals.shutdown().drain)) {
+    if (relay) relay->finish(false);
     return reported(options, *refused);
   }
   PgDispatchStore store(connection(options)), extending(connection(options));
   Dispatcher dispatcher(store, extending, options.limits, listen);
   const DispatchReport report =
       dispatcher.dispatch(options.request,
-                          [program = program_of(options)](const DispatchStop& stop) {
+                          [program = program_of(options, relay)](const DispatchStop& stop) {
                             return run_program(program, stop, [](int process) {
                               log::info("the program runs as process {}", process);
                             });
                           },
                           {signals.shutdown().drain, signals.shutdown().cancel});
+  if (relay) relay->finish(report.called);
   return reported(options, report);
 }
 
@@ -202,37 +221,37 @@ const Command dispatch_command(
     [](CLI::App& app) -> Run {
       const auto into = std::make_shared<DispatchCommand>();
       DispatchRequest& request = into->request;
-      app.add_option(
-             "--request", request.request_uid,
-             "uid of the request, made of what is wanted: the order, the incident, the "
-             "scheduled time; never of something made at the call, or a repeat would run it "
-             "again")
+      app.add_option("--request", request.request_uid,
+                     "request uid; derive it from the operation (an order, a scheduled time) so "
+                     "that every retry uses the same value")
           ->required();
-      app.add_option("--item", request.item, "what is acted on")->required();
+      app.add_option("--item", request.item, "object of the action, unique within the request")
+          ->required();
       app.add_option("--action", request.action, "name of the action")->required();
       app.add_option("--arguments", request.arguments,
-                     "arguments of the action, a JSON object; they are part of what the item is "
+                     "arguments of the action, a JSON object; a repeat must pass the same "
                      "(default {})");
       app.add_option("--writer", request.writer,
                      "name of this process; by default host, process and a random part");
       add_duration(
           app, "--observe-after", request.observe_after, Milliseconds(observe_after_min / 1000),
           Milliseconds(observe_after_max / 1000),
-          "how long after our last sign of life recovery may look at the item (default 5min)");
+          "time without a heartbeat after which the outcome counts as unknown (default 5min)");
       add_duration(app, "--deadline", into->limits.deadline, std::chrono::seconds(1),
                    std::chrono::hours(24),
-                   "how long the permission to run may take; then nothing is run (default 30s)");
+                   "time limit for obtaining the permit; does not limit the program (default 30s)");
       app.add_option("--not-sent-status", into->not_sent_statuses,
-                     "an exit status by which the program promises that nothing went out; may be "
-                     "repeated. By default there is none")
+                     "exit status that guarantees that nothing was sent; repeatable")
           ->check(CLI::Range(1, 255))
           ->allow_extra_args(false);
       app.add_option("--failed-status", into->failed_statuses,
-                     "an exit status that means that it failed, or any; may be repeated. Of every "
-                     "other one nobody knows whether it happened: recovery looks")
+                     "exit status that means a definite failure, or any; repeatable. Other nonzero "
+                     "statuses leave the outcome unknown")
           ->check(CLI::Range(1, 255) | CLI::IsMember({any_status}))
           ->allow_extra_args(false);
-      app.add_flag("--stdin", into->pass_input, "let the program read our standard input");
+      app.add_flag("--done-ok", into->done_ok,
+                   "exit with status 0 instead of 12 if the item succeeded before");
+      app.add_flag("--stdin", into->pass_input, "pass standard input to the program");
       add_database_options(app, into->database);
       app.add_option(
              "PROGRAM", into->command,

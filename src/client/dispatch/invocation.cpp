@@ -27,13 +27,35 @@ DispatchReport report_of(DispatchEnd end, std::string detail) {
   return report;
 }
 
+DispatchReport report_of_concluded(const ClaimAnswer& answer) {
+  // Version 1.0.0 of the extension reports a conflict with a finished item only in the detail.
+  if (answer.detail.find("; it was another ") != std::string::npos) {
+    return report_of(
+        DispatchEnd::identity_conflict,
+        fmt::format(
+            "the item is recorded with another action or other arguments; its stored state is {}",
+            answer.state));
+  }
+  const std::optional<outcome> stored = parse_outcome(answer.state);
+  if (!is_definite(stored)) {
+    return report_of(DispatchEnd::left,
+                     fmt::format("the item has the unexpected state \"{}\"; the action may have "
+                                 "run, so check the external system",
+                                 answer.state));
+  }
+  DispatchReport report = report_of(DispatchEnd::concluded, answer.detail);
+  report.what = stored;
+  return report;
+}
+
 }  // namespace
 
-Invocation::Invocation(DispatchStore& store, DispatchStore& extending,
+Invocation::Invocation(DispatchStore& store, DispatchStore& extending, std::mutex& extending_mutex,
                        const DispatchOptions& options, const Tell& listener, Clock& clock,
                        const DispatchRequest& request, const DispatchStop& stop)
     : store_(store),
       extending_(extending),
+      extending_mutex_(extending_mutex),
       options_(options),
       listener_(listener),
       clock_(clock),
@@ -93,11 +115,7 @@ std::optional<DispatchReport> Invocation::claim_ended(const ClaimAnswer& answer)
       free_unanswered_claim();
       return report_of(DispatchEnd::identity_conflict, answer.detail);
     case ClaimVerdict::unknown: return report_of(DispatchEnd::left, answer.detail);
-    case ClaimVerdict::concluded: {
-      DispatchReport report = report_of(DispatchEnd::concluded, answer.detail);
-      report.what = parse_outcome(answer.state);
-      return report;
-    }
+    case ClaimVerdict::concluded: return report_of_concluded(answer);
     case ClaimVerdict::foreign:
       free_unanswered_claim();
       return report_of(DispatchEnd::foreign, answer.detail);
@@ -231,6 +249,7 @@ std::optional<DispatchReport> Invocation::make_call(const DispatchCall& call, Ca
 }
 
 Heartbeat::Went Invocation::extend() {
+  const std::lock_guard lock(extending_mutex_);
   Heartbeat::Went went = Heartbeat::Went::badly;
   try {
     const ExtendAnswer answer = extending_.extend(

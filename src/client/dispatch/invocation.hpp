@@ -2,6 +2,7 @@
 // This folder: the steps of a dispatch, from the claim to the stored outcome.
 #pragma once
 
+#include <mutex>
 #include <optional>
 
 #include "client/base/heartbeat.hpp"
@@ -13,9 +14,9 @@ namespace ql3 {
 
 class Invocation {
  public:
-  Invocation(DispatchStore& store, DispatchStore& extending, const DispatchOptions& options,
-             const Tell& listener, Clock& clock, const DispatchRequest& request,
-             const DispatchStop& stop);
+  Invocation(DispatchStore& store, DispatchStore& extending, std::mutex& extending_mutex,
+             const DispatchOptions& options, const Tell& listener, Clock& clock,
+             const DispatchRequest& request, const DispatchStop& stop);
 
   // REQUIRES: called once.
   DispatchReport run(const DispatchCall& call);
@@ -48,6 +49,7 @@ class Invocation {
 
   DispatchStore& store_;
   DispatchStore& extending_;
+  std::mutex& extending_mutex_;
   const DispatchOptions& options_;
   const Tell& listener_;
   Clock& clock_;

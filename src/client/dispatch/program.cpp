@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "client/base/process.hpp"
+#include "client/input/files.hpp"
 
 extern char** environ;
 
@@ -85,13 +86,15 @@ CallResult run_program(const ProgramOptions& options, const DispatchStop& stop,
   try {
     const Descriptor nothing(open("/dev/null", O_RDONLY | O_CLOEXEC));
     if (!nothing.open()) throw std::system_error(errno, std::generic_category());
-    child = start_program({program_paths(program),
-                           options.command,
-                           environment_of(options),
-                           {options.pass_input ? -1 : nothing.number(), -1, -1}});
+    child = start_program(
+        {program_paths(program),
+         options.command,
+         environment_of(options),
+         {options.pass_input ? -1 : nothing.number(), options.output, options.errors}});
   } catch (const std::system_error& error) {
-    return {outcome::not_sent,
-            fmt::format("{} was not started: {}", program, error.code().message()), false};
+    std::string problem = input::describe_script_problem(program);
+    if (problem.empty()) problem = error.code().message();
+    return {outcome::not_sent, fmt::format("{} was not started: {}", program, problem), false};
   }
   try {
     if (began) began(child);

@@ -20,6 +20,9 @@ struct ProgramOptions {
   bool pass_input = false;
   // NAME=VALUE, beside our own environment.
   std::vector<std::string> environment;
+  // Descriptors for its standard output and error; -1 means ours.
+  int output = -1;
+  int errors = -1;
 };
 
 // Runs the program without a shell, in a process group of its own, with our standard output and
