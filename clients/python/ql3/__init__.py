@@ -1,72 +1,85 @@
-"""Does an outside action at most once, whatever is restarted, repeated or fails over: a payment, a mail, a tool call."""
+"""Runs an external action at most once, across retries, crashes and failovers: a payment, an email, a tool call."""
 
-import asyncio
 import functools
-import inspect
-from typing import Any, Awaitable, Callable, Mapping, Optional
+from collections.abc import Coroutine, Mapping
+from typing import Any, Callable, ClassVar, Optional, Protocol, TypeVar, Union, overload
 
-from ._attempt import Attempt, Result, T
-from ._database import Connect
+from . import _nesting
+from ._attempt import Attempt
+from ._call import Call, Errors
+from ._database import AsyncPooled, Connect, resolve
+from ._decorator import Decorator
+from ._deferred import is_async_action
+from ._encoding import MAX_RESULT_BYTES
+from ._result import Result, Status
 
-__all__ = ["Result", "once"]
-Errors = tuple[type[Exception], ...]
-
-
-def _call(attempt: Attempt, run: Callable[[], T], failed_on: Errors) -> Result[T]:
-    with attempt.extending():
-        if why_not := attempt.begin():
-            return why_not
-        try:
-            value = run()
-        except Exception as error:
-            attempt.fail(error, failed_on)
-            raise
-        if inspect.iscoroutine(value):  # nothing of it has begun
-            value.close()
-            attempt.store("not_sent", None)
-            raise TypeError("run returned a coroutine that nobody awaits: hand over the async function itself")
-        return attempt.end(value)
+__all__ = ["MAX_RESULT_BYTES", "Result", "Status", "once"]
+T = TypeVar("T")
 
 
-async def _await(attempt: Attempt, run: Callable[[], Awaitable[T]], failed_on: Errors) -> Result[T]:
-    with attempt.extending():
-        if why_not := await asyncio.to_thread(attempt.begin):
-            return why_not
-        try:
-            value = await run()
-        except Exception as error:
-            await asyncio.to_thread(attempt.fail, error, failed_on)
-            raise
-        return await asyncio.to_thread(attempt.end, value)
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]
 
 
-def once(connect: Connect, *, request: str, item: str, action: str, arguments: Optional[Mapping[str, Any]] = None,
-         run: Optional[Callable[[], Any]] = None, failed_on: Errors = (), observe_after: float = 300, deadline: float = 30) -> Any:
-    """Calls `run` at most once for this item of this request, and returns a Result that says what has come of it.
+Arguments = Union[Mapping[str, Any], _Dataclass, None]
 
-    connect        opens a new connection of psycopg or psycopg2; called for each statement, also from other threads
-    request, item  what is wanted, in the same words at every repeat: never a random number or the present time
-    action         what is done to the item, and with which `arguments`, a dict for JSON
-    run            the action. An async function makes once() awaitable. A string that it returns is kept as `detail`
-    failed_on      the errors that mean that it did not happen. After any other nobody knows, and it isn't called again
-    observe_after  seconds after our last sign of life until somebody else may look what has come of it
-    deadline       seconds that the permission to call may take; then nothing is done
 
-    What `run` raises is raised, once the database knows. Without `run` this is a decorator: `request` and `item` may name
-    arguments of the function, "order-{order}", and `arguments` are all of them.
+@overload
+def once(  # type: ignore[overload-overlap]
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: Callable[[], Coroutine[Any, Any, T]], failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> Coroutine[Any, Any, Result[T]]: ...
+
+
+@overload
+def once(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: Callable[[], T], failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> Result[T]: ...
+
+
+@overload
+def once(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: None = None, failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> Decorator: ...
+
+
+def once(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: Optional[Callable[[], Any]] = None, failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> Any:
+    """Calls `run` at most once for this request and item, and returns a Result.
+
+    connect        a URL, a psycopg pool, a SQLAlchemy engine, a Django database alias, or a function that opens a connection
+    request, item  the idempotency key; derive it from the operation, never from a random number or the current time
+    action         the name of the action; a repeat with another action or other `arguments` is a conflict
+    run            the action; an async function makes once() awaitable. Its return value is stored as JSON
+    failed_on      the exceptions that prove that the action had no effect; any other leaves the outcome unknown
+    observe_after  seconds without a heartbeat after which the outcome counts as unknown
+    deadline       seconds allowed for obtaining the permit; does not limit the action
+
+    An exception from `run` is raised again after the outcome is stored. Without `run`, once() returns a decorator:
+    `request` and `item` are then format strings over the function's parameters, and `arguments` defaults to those parameters.
     """
-    if run is not None:
-        attempt = Attempt(connect, request, item, action, arguments or {}, observe_after, deadline)
-        return (_await if inspect.iscoroutinefunction(run) else _call)(attempt, run, failed_on)
+    if run is None:
+        configured = functools.partial(once, connect, action=action, failed_on=failed_on, observe_after=observe_after, deadline=deadline)
+        return Decorator(configured, request, item, arguments)
+    try:
+        _check_failed_on(failed_on)
+        is_async = is_async_action(run)
+        database = resolve(connect)
+        if isinstance(database, AsyncPooled) and not is_async:
+            raise TypeError("an async pool or engine requires an async function as the action")
+        call = Call(database, Attempt(request, item, action, arguments or {}, observe_after, deadline), failed_on)
+    except Exception as error:
+        _nesting.mark(error)
+        raise
+    return call.run_async(run) if is_async else call.run(run)
 
-    def decorate(function: Callable[..., Any]) -> Callable[..., Any]:
-        @functools.wraps(function)
-        def call(*args: Any, **named: Any) -> Any:
-            given = inspect.signature(function).bind(*args, **named)
-            given.apply_defaults()
-            return once(connect, request=request.format_map(given.arguments), item=item.format_map(given.arguments), action=action,
-                        arguments=given.arguments if arguments is None else arguments,
-                        run=functools.partial(function, *args, **named),
-                        failed_on=failed_on, observe_after=observe_after, deadline=deadline)
-        return call
-    return decorate
+
+def _check_failed_on(failed_on: Errors) -> None:
+    try:
+        isinstance(None, failed_on)
+    except TypeError:
+        raise TypeError("failed_on must be a tuple of exception classes") from None

@@ -1,148 +1,180 @@
-"""One call of once(): claim, permission, outcome, as docs/dispatch.md of ql3 has them."""
+"""The dispatch protocol for one call of once(): claim, permit, settle. See docs/dispatch.md. This module does no I/O."""
 
-import contextlib
-import json
+import math
 import os
 import random
+import re
 import socket
-import threading
-import time
-import traceback
+import unicodedata
 import uuid
-from dataclasses import dataclass
-from typing import Any, Generic, Iterator, Mapping, Optional, TypeVar
+from typing import Any, NamedTuple, Optional
 
-from ._database import ANSWER, Connect, ask, clock, keep_asking, log, may_pass
+from ._background import clock, log
+from ._database.query import REPLY_TIMEOUT, Query, is_bad_text, is_database_error, is_transient
+from ._encoding import decode_result, encode_arguments, encode_result
+from ._result import Result
+from ._steps import Steps, retry
 
-T = TypeVar("T")
-CLAIM = "SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim(%s, %s, %s, %s::jsonb, %s, %s::uuid, %s::interval)"
-PERMIT = "SELECT ql3.ql3_dispatch_permit(%s, %s, %s, %s::uuid, %s::uuid)"
-EXTEND = "SELECT ql3.ql3_dispatch_extend(%s, %s, %s, %s::uuid, %s::interval)"
-SETTLE = "SELECT ql3.ql3_dispatch_settle(%s, %s, %s, %s::uuid, %s, %s, %s::uuid)"
-REASSERT = "SELECT ql3.ql3_dispatch_reassert(%s, %s, %s, %s::jsonb, %s, %s::uuid, %s)"
-# What was kept with the outcome, or that it was of another action or other arguments.
-KEPT = ("SELECT CASE WHEN action = %s AND arguments = %s::jsonb THEN detail ELSE %s::text END "
-        "FROM ql3.ql3_dispatch_observe(%s, %s)")
-WORDS = {"foreign": "busy", "unknown": "unknown", "identity_conflict": "conflict", "halted": "halted", "concluded": "done_before"}
+CLAIM = "SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)"
+PERMIT = "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4::uuid, $5::uuid)"
+EXTEND = "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4::uuid, $5::interval)"
+SETTLE = "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4::uuid, $5, $6, $7::uuid)"
+REASSERT = "SELECT ql3.ql3_dispatch_reassert($1, $2, $3, $4::jsonb, $5, $6::uuid, $7)"
+# The detail is the action's result only if the caller wrote it, and no override or prune has replaced it.
+OBSERVE = ("SELECT detail, pg_catalog.octet_length(detail) AS size, action IS NULL AS pruned, "
+           "writer_outcome = 'succeeded' AND override_outcome IS NULL AS is_result FROM ql3.ql3_dispatch_observe($1, $2)")
+
+STATUS_OF_VERDICT = {"foreign": "busy", "identity_conflict": "conflict", "halted": "halted"}
+HOST = re.sub(r"[^A-Za-z0-9.-]", "-", socket.gethostname())[:60].lstrip(".-") or "host"
 
 
-@dataclass(frozen=True)
-class Result(Generic[T]):
-    """What has come of it. `word` is one of
+class Outcome(NamedTuple):
+    name: str
+    detail: str
+    value: object = None
 
-    done         done now, and that is stored; `value` is what the action returned
-    done_before  it has an outcome already: `outcome` is succeeded, failed or not_sent, `detail` what was kept with it
-    busy         somebody else has it
-    unknown      nobody knows whether it happened: look before you use a new request
-    halted       nothing new may start until an operator has spoken
-    conflict     it is known with another action or other arguments
-    not_sent     nothing was done, and nothing will be: try again
-    """
 
-    word: str
-    outcome: Optional[str] = None
-    detail: Optional[str] = None
-    value: Optional[T] = None
+def check_id(name: str, text: object) -> None:
+    if not isinstance(text, str):
+        raise TypeError(f"{name} must be a str, not {type(text).__name__}")
+    if "\0" in text:  # libpq would cut the id there
+        raise ValueError(f"{name} contains a NUL character")
+    for character in text[:1] + text[-1:]:
+        if unicodedata.category(character) in ("Cc", "Cf", "Zs", "Zl", "Zp"):
+            log.warning("%s %a starts or ends with an invisible character, so it differs from the same id without it", name, text)
+            return
 
 
 class Attempt:
-    """`begin` until the action may be called, then `end` or `fail`. All of it within `extending`."""
-
-    def __init__(self, connect: Connect, request: str, item: str, action: str, arguments: Mapping[str, Any],
-                 observe_after: float, deadline: float):
-        self.connect, self.observe_after, self.deadline = connect, observe_after, deadline
-        self.item, self.what = (request, item), (action, json.dumps(arguments))
+    def __init__(self, request: str, item: str, action: str, arguments: object, observe_after: float, deadline: float):
+        check_id("request", request)
+        check_id("item", item)
+        check_id("action", action)
+        self.key = (request, item)
+        self.identity = (action, encode_arguments(arguments))
+        self.observe_after, self.deadline = observe_after, deadline
         self.process = os.getpid()
-        self.writer = f"{socket.gethostname()[:60]}-{self.process}-{random.getrandbits(32):08x}"
-        self.token = self.permit = ""
-        self.called, self.over = False, threading.Event()
+        self.writer = f"{HOST}-{self.process}-{random.getrandbits(32):08x}"
+        # Token and permit id, from just before the claim is sent until nothing is left to settle.
+        self.ids: Optional[tuple[str, str]] = None
+        self.permit_expires = -math.inf
 
-    @contextlib.contextmanager
-    def extending(self) -> Iterator[None]:
-        """While the action runs a thread says so. Whoever leaves early, cancelled, leaves the attempt to be observed."""
-        def extend() -> None:
-            while not self.over.wait(self.observe_after / 3):
-                try:
-                    if self.called and ask(self.connect, EXTEND, *self.item, self.writer, self.token, f"{self.observe_after} s",
-                                           limit=min(ANSWER, self.observe_after / 6)) != ["extended"]:
-                        return
-                except Exception as error:  # pylint: disable=broad-except
-                    log.warning("could not say that the action still runs: %s", error)
-
-        threading.Thread(target=extend, name="ql3 extend", daemon=True).start()
-        try:
-            yield
-        finally:
-            self.over.set()
-
-    def begin(self) -> Optional[Result[Any]]:
-        """Nothing when the action may be called, now and once; else why not."""
-        until, why = clock() + self.deadline, None
+    def begin(self) -> Steps[Optional[Result[Any]]]:
+        """Returns None if the action may be called, and otherwise the result of once()."""
+        until, reason = clock() + self.deadline, None
         while True:
-            self.token, self.permit = str(uuid.uuid4()), str(uuid.uuid4())
+            token, permit = self.ids = str(uuid.uuid4()), str(uuid.uuid4())
             try:
-                verdict, state, detail = keep_asking(self.connect, CLAIM, *self.item, *self.what, self.writer, self.token,
-                                                     f"{self.observe_after} s", until=until)
+                verdict, state, detail = yield from retry(CLAIM, *self.key, *self.identity, self.writer, token,
+                                                          f"{self.observe_after} s", until=until)
             except Exception as error:
-                with contextlib.suppress(Exception):  # it may have come through; what stays is freed by recovery
-                    ask(self.connect, SETTLE, *self.item, self.writer, self.token, "not_sent", None, None)
-                if not may_pass(error):
+                yield from self._release_unanswered_claim(token)
+                if not is_transient(error):
                     raise
                 return Result("not_sent", detail=str(error))
-            if verdict == "concluded":
-                with contextlib.suppress(Exception):  # nor is there a row once it was pruned
-                    [detail] = keep_asking(self.connect, KEPT, *self.what, detail, *self.item, until=until)
-            if verdict in WORDS:
-                return Result(WORDS[verdict], {"concluded": state, "unknown": verdict}.get(verdict), detail)
             if verdict == "recorded":
-                why = self.ask_permission()
-                if why is None:
+                reason = yield from self._obtain_permit(token, permit)
+                if reason is None:
                     return None
-                self.store("not_sent", why)  # nobody will ever use that permission, also where it is given later
-            if self.over.is_set() or clock() >= until:
-                return Result("not_sent", detail=why)
-            time.sleep(random.uniform(0.1, 1))
+                yield from self.settle(Outcome("not_sent", reason))
+            elif verdict != "released":
+                self.ids = None
+                return (yield from self._result_of_verdict(verdict or "", state, detail, until))
+            if clock() >= until:
+                return Result("not_sent", detail=reason)
+            yield random.uniform(0.1, 1)
 
-    def ask_permission(self) -> Optional[str]:
-        """Why there is none. It is asked for a single time: without a clear answer there is no call."""
-        asked = clock()
+    def _release_unanswered_claim(self, token: str) -> Steps[None]:
         try:
-            granted = ask(self.connect, PERMIT, *self.item, self.writer, self.token, self.permit,
-                          limit=min(ANSWER, self.observe_after / 2))
-        except Exception as error:  # pylint: disable=broad-except
-            log.warning("no clear permission, so no call: %s", error)
+            yield Query(SETTLE, (*self.key, self.writer, token, "not_sent", None, None), min(REPLY_TIMEOUT, max(2, self.deadline)))
+        except Exception as error:  # The claim, if it exists, has no permit, so the supervisor releases it.
+            log.debug("could not release the claim of %s: %s", self.key, error)
+        self.ids = None
+
+    def _obtain_permit(self, token: str, permit: str) -> Steps[Optional[str]]:
+        """Returns why there is no permit. It is requested only once: without a clear reply there is no call."""
+        expires = clock() + self.observe_after / 2
+        try:
+            row = yield Query(PERMIT, (*self.key, self.writer, token, permit), min(REPLY_TIMEOUT, self.observe_after / 2))
+        except Exception as error:
+            if not is_database_error(error):  # for example, a task's time limit raised by a signal handler
+                raise
+            log.warning("the permit was not confirmed, so the action is not called: %s", error)
             return str(error)
-        self.called = granted == [True] and not self.over.is_set() and clock() - asked < self.observe_after / 2
-        return None if self.called else "the permission was refused or came too late"
+        if row != ["t"] or clock() >= expires:
+            return "the permit was refused or arrived too late"
+        self.permit_expires = expires
+        return None
 
-    def end(self, value: T) -> Result[T]:
-        detail = value if isinstance(value, str) else None
-        self.store("succeeded", detail)
-        return Result("done", "succeeded", detail, value)
+    def _result_of_verdict(self, verdict: str, state: Optional[str], detail: Optional[str], until: float) -> Steps[Result[Any]]:
+        if verdict in STATUS_OF_VERDICT:
+            return Result(STATUS_OF_VERDICT[verdict], detail=detail)
+        if "; it was another " in (detail or ""):  # how version 1.0.0 of the extension reports this conflict
+            return Result("conflict", detail=f"the item is recorded with another action or other arguments; its stored state is {state}")
+        if verdict == "concluded" and state in ("succeeded", "failed", "not_sent"):
+            return (yield from self._replay(state, detail, until))
+        if verdict != "unknown":
+            detail = f"unexpected verdict {verdict!r} with state {state!r}; the action may have run, so check the external system"
+        return Result("unknown", "unknown", detail)
 
-    def fail(self, error: Exception, failed_on: tuple[type[Exception], ...]) -> None:
-        """`failed` says that it did not happen, and only the caller knows which errors mean that."""
-        outcome = "failed" if isinstance(error, failed_on) else "unknown"
-        self.store(outcome, traceback.format_exception_only(type(error), error)[-1].strip())
-        if outcome == "unknown" and hasattr(error, "add_note"):
-            error.add_note(f"ql3: nobody knows whether {self.item} happened; look before you use a new request")
+    def _replay(self, state: Optional[str], summary: Optional[str], until: float) -> Steps[Result[Any]]:
+        try:
+            row = yield from retry(OBSERVE, *self.key, until=until)
+        except Exception as error:
+            if not is_database_error(error):
+                raise
+            log.warning("could not read the stored result of %s: %s", self.key, error)
+            row = []
+        detail, size, pruned, is_result = row or (None, None, "t", None)
+        if pruned == "t":
+            detail, is_result = summary, None
+        if state != "succeeded":
+            return Result("done_before", state, detail)
+        if is_result != "t":
+            return Result("done_before", state, detail, omitted="unavailable")
+        value, omitted = decode_result(detail, int(size or 0))
+        if omitted and omitted != "unavailable":
+            log.warning("%s succeeded before, but its result was not stored whole: %s", self.key, omitted)
+        return Result("done_before", state, value if isinstance(value, str) else None, None if omitted else value, omitted)
 
-    def store(self, outcome: str, detail: Optional[str]) -> None:
-        """Waits as long as it takes: nobody else knows. For `unknown` no longer than the deadline, because recovery looks anyway."""
+    def heartbeat(self) -> Optional[Query]:
+        if (ids := self.ids) is None:
+            return None
+        return Query(EXTEND, (*self.key, self.writer, ids[0], f"{self.observe_after} s"), min(REPLY_TIMEOUT, self.observe_after / 6))
+
+    def settle(self, outcome: Outcome) -> Steps[None]:
+        """Retries indefinitely, as only this process knows the outcome. `unknown` adds no knowledge, so it has a deadline."""
         if os.getpid() != self.process:
-            raise RuntimeError("this is a forked child: the outcome is its parent's to tell")
-        until = clock() + self.deadline if outcome == "unknown" else float("inf")
-        detail = detail and detail.replace("\0", "?")
-        for stubborn in (False, outcome in ("succeeded", "failed")):
+            raise RuntimeError("a forked child cannot store the outcome of its parent's action")
+        if (ids := self.ids) is None:
+            return
+        until = clock() + self.deadline if outcome.name == "unknown" else math.inf
+        detail = outcome.detail.replace("\0", "?")
+        while True:
             try:
-                [answer] = keep_asking(self.connect, SETTLE, *self.item, self.writer, self.token, outcome, detail, self.permit,
-                                       until=until, stubborn=stubborn)
-                if answer in ("absent", "foreign") and outcome != "not_sent":  # a failover has lost our row
-                    [answer] = keep_asking(self.connect, REASSERT, *self.item, *self.what, self.writer, self.token, outcome,
-                                           until=until, stubborn=stubborn)
-                if answer != "recorded" and outcome != "not_sent":
-                    log.warning("%s %s, and the database knows it otherwise: %s", self.item, outcome, answer)
-                return
-            except Exception as error:  # pylint: disable=broad-except
-                log.warning("the outcome is not stored yet: %s", error)
-                detail = detail and detail.encode("ascii", "replace").decode()  # no outcome is lost for its text
+                yield from self._store(ids, outcome.name, detail, until)
+                break
+            except Exception as error:
+                if is_bad_text(error) and not detail.isascii():  # Every database encoding can store ASCII.
+                    is_result = outcome.name == "succeeded"
+                    detail = encode_result(outcome.value, ascii_only=True) if is_result else detail.encode("ascii", "replace").decode()
+                    continue
+                log.warning("the outcome of %s is not stored yet: %s", self.key, error)
+                if outcome.name not in ("succeeded", "failed"):
+                    break
+            yield random.uniform(1, 5)
+        if self.ids == ids:
+            self.ids = None
+
+    def _store(self, ids: tuple[str, str], outcome: str, detail: str, until: float) -> Steps[None]:
+        token, permit = ids
+        values = (*self.key, self.writer, token, outcome, detail, permit)
+        [reply] = yield from retry(SETTLE, *values, until=until)
+        if outcome == "not_sent":
+            return
+        if reply in ("absent", "foreign"):  # A failover lost the row. Recreate it, then add the detail.
+            [reply] = yield from retry(REASSERT, *self.key, *self.identity, self.writer, token, outcome, until=until)
+            if reply == "recorded":
+                [reply] = yield from retry(SETTLE, *values, until=until)
+        if reply != "recorded":
+            log.warning("the outcome of %s is %s, but the database has another record: %s", self.key, outcome, reply)

@@ -16,9 +16,15 @@ class Declared(Exception):
     pass
 
 
-def act(request, item, command):
+def decline():
+    raise Declared("declined")
+
+
+def act(connect, request, item, command):
     with open(os.environ["LEDGER"], "ab", buffering=0) as ledger:
         ledger.write(f"{request} {item}\n".encode())
+    if os.environ.get("NESTED"):
+        once(connect, request=f"{request}-receipt", item=item, action="test", run=decline, failed_on=(Declared,))
     code = subprocess.run(command, check=False).returncode
     if code:
         raise (Declared if code == 3 else RuntimeError)(f"ended with {code}")
@@ -26,13 +32,18 @@ def act(request, item, command):
 
 
 def main(request, item, *command):
-    connect = functools.partial(importlib.import_module(os.environ.get("DRIVER", "psycopg")).connect, os.environ["DATABASE"])
+    if os.environ.get("POOL"):
+        connect = importlib.import_module("psycopg2.pool").ThreadedConnectionPool(0, 2, os.environ["DATABASE"])
+        connect.minconn = 1  # Keep a connection, but do not open it here, where the server may be down.
+    else:
+        connect = functools.partial(importlib.import_module(os.environ.get("DRIVER", "psycopg")).connect, os.environ["DATABASE"])
     limits = {name.lower(): float(os.environ[name]) for name in ("OBSERVE_AFTER", "DEADLINE") if name in os.environ}
     try:
-        result = once(connect, request=request, item=item, action="test", run=lambda: act(request, item, command),
+        result = once(connect, request=request, item=item, action="test", run=lambda: act(connect, request, item, command),
                       failed_on=(Declared,), **limits)
     except Declared as error:
-        result = Result("failed", "failed", str(error))
+        outcome = "unknown" if hasattr(error, "__notes__") else "failed"
+        result = Result(outcome, outcome, str(error))
     except RuntimeError as error:
         result = Result("unknown", "unknown", str(error))
     print(json.dumps({"result": result.word, "outcome": result.outcome, "detail": result.detail}))

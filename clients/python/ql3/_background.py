@@ -1,0 +1,86 @@
+"""Timers and background threads. A call that finishes quickly on a pool starts no thread."""
+
+import logging
+import math
+import os
+import threading
+import time
+from concurrent.futures import Future
+from typing import Callable, TypeVar
+
+T = TypeVar("T")
+log = logging.getLogger("ql3")
+
+
+def clock() -> float:
+    """Monotonic seconds that include system suspend, where the platform counts it."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
+
+
+def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
+    """Runs `work` in a daemon thread, so that a driver stuck on a dead server cannot block the exit."""
+    future: Future[T] = Future()
+    future.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            future.set_result(work())
+        except BaseException as error:
+            future.set_exception(error)
+
+    try:
+        threading.Thread(target=run, name="ql3", daemon=True).start()
+    except RuntimeError:  # Python 3.12 starts no thread during interpreter shutdown.
+        if not or_inline:
+            raise
+        run()
+    return future
+
+
+class Timers:
+    """One thread for all timers. Callbacks must not block. None runs after its cancel() has returned."""
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
+        self._due: dict[Callable[[], object], float] = {}
+        self._wake_at = math.inf  # infinite while no thread runs
+
+    def start(self, callback: Callable[[], object], delay: float) -> None:
+        with self._lock:
+            due = self._due[callback] = clock() + delay
+            if self._wake_at == math.inf:
+                spawn(self._serve)
+            if due < self._wake_at:
+                self._wake_at = due
+                self._changed.notify()
+
+    def cancel(self, callback: Callable[[], object]) -> None:
+        with self._lock:
+            self._due.pop(callback, None)
+
+    def _serve(self) -> None:
+        with self._lock:
+            while self._wake_at < math.inf:
+                while (remaining := self._wake_at - clock()) > 0:
+                    self._changed.wait(min(remaining, 60))
+                now = clock()
+                for callback in [each for each, due in self._due.items() if due <= now]:
+                    del self._due[callback]
+                    try:
+                        callback()
+                    except Exception as error:
+                        log.warning("a timer failed: %s", error)
+                self._wake_at = min(self._due.values(), default=math.inf)
+
+
+def after_fork(reset: Callable[[], object]) -> None:
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(after_in_child=reset)
+
+
+timers = Timers()
+after_fork(timers.reset)

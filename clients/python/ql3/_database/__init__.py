@@ -1,0 +1,67 @@
+"""Turns the first argument of once() into something that executes statements. Imports no optional library itself."""
+
+import inspect
+from typing import Any, Callable, Protocol, Union
+
+from .async_pools import AsyncPsycopgPool, AsyncSqlAlchemyPool
+from .django_alias import from_alias
+from .loan import from_function
+from .pools import Psycopg2Pool, PsycopgPool, SqlAlchemyPool
+from .routing import AsyncPooled, Pooled, Unpooled
+from .url import connector
+
+__all__ = ["AsyncPooled", "Connect", "Database", "resolve"]
+
+
+class _Pool(Protocol):
+    def getconn(self) -> Any: ...
+
+
+class _Engine(Protocol):
+    def raw_connection(self) -> Any: ...
+
+
+class _DjangoConnection(Protocol):
+    alias: str
+
+
+Connect = Union[str, _Pool, _Engine, _DjangoConnection, Callable[[], Any]]
+Database = Union[Unpooled, Pooled, AsyncPooled]
+
+
+def _from_engine(engine: Any) -> Database:
+    if engine.name != "postgresql" or engine.driver not in ("psycopg", "psycopg2", "asyncpg"):
+        raise ValueError(f"the SQLAlchemy engine uses {engine.name}+{engine.driver}; once() supports psycopg, psycopg2 and asyncpg")
+    if engine.dialect.is_async:
+        return AsyncPooled(AsyncSqlAlchemyPool(engine.pool))
+    pool = SqlAlchemyPool(engine.pool)
+    return Pooled(pool) if pool.is_queue() else Unpooled(pool.open_spare)
+
+
+def _from_pool(pool: Any) -> Database:
+    if hasattr(pool, "minconn"):
+        # SimpleConnectionPool has no lock, and heartbeats run in another thread.
+        return Pooled(Psycopg2Pool(pool)) if hasattr(pool, "_lock") else Unpooled(Psycopg2Pool(pool).open_spare)
+    return AsyncPooled(AsyncPsycopgPool(pool)) if inspect.iscoroutinefunction(pool.getconn) else Pooled(PsycopgPool(pool))
+
+
+def resolve(connect: Any) -> Database:
+    if isinstance(connect, str):
+        if "=" not in connect and "://" not in connect:
+            return from_alias(connect)
+        connect = connector(connect)
+    elif inspect.ismethod(connect) and connect.__module__.startswith(("psycopg_pool", "psycopg2.pool", "sqlalchemy")):
+        if hasattr(connect.__self__, "getconn") or hasattr(connect.__self__, "raw_connection"):
+            connect = connect.__self__  # pool.getconn, engine.connect and the like
+    if callable(connect):
+        return Unpooled(lambda: from_function(connect))
+    if hasattr(connect, "getconn"):
+        return _from_pool(connect)
+    if hasattr(connect, "raw_connection"):
+        return _from_engine(connect)
+    if hasattr(connect, "settings_dict"):
+        return from_alias(connect.alias)
+    if hasattr(connect, "render_as_string"):  # sqlalchemy.URL
+        return resolve(connect.render_as_string(hide_password=False))
+    raise TypeError("connect must be a URL, a psycopg pool, a SQLAlchemy engine, a Django alias or a function that opens a connection, "
+                    f"not {type(connect).__name__}; once() never shares the caller's connection or session")

@@ -1,0 +1,28 @@
+"""One statement on an asyncpg connection, as SQLAlchemy's async engines provide it."""
+
+import asyncio
+from typing import Any
+
+from .._background import clock
+from .query import UNCONFIRMED_COMMIT, Query, Row, Unconfirmed, as_text
+
+
+async def execute_async(connection: Any, query: Query, until: float) -> Row:
+    warnings = []
+
+    def on_notice(_: Any, notice: Any) -> None:
+        if notice.sqlstate in UNCONFIRMED_COMMIT:
+            warnings.append(notice.message)
+
+    connection.add_log_listener(on_notice)
+    try:
+        # Text parameters bypass the application's codecs. fetchrow() would set a row limit, which the permit rejects.
+        rows = await connection.fetch(query.sql.replace("::", "::text::"), *query.values, timeout=max(0.001, until - clock()))
+    except (asyncio.TimeoutError, OSError) as error:
+        raise Unconfirmed(str(error) or f"no reply within {query.timeout:g} s") from error
+    finally:
+        connection.remove_log_listener(on_notice)
+    # asyncpg schedules listeners before it wakes this task, so they have run.
+    if warnings:
+        raise Unconfirmed(warnings[0])
+    return [as_text(value) for value in rows[0]] if rows else []

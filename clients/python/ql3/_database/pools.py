@@ -1,0 +1,95 @@
+"""Adapters for synchronous pools. `borrow` returns None on timeout; `open_spare` connects outside the pool."""
+
+import importlib
+import time
+from typing import Any, Optional, Protocol
+
+from .._background import clock
+from .loan import Loan, acquire_within, from_function, from_sqlalchemy
+
+
+class Pool(Protocol):
+    pool: Any
+
+    def borrow(self, timeout: float) -> Optional[Loan]: ...
+
+    def open_spare(self) -> Loan: ...
+
+
+def is_unavailable(error: Exception) -> bool:
+    """Whether the pool is exhausted or closed, in the terms of psycopg_pool or SQLAlchemy."""
+    kind = type(error)
+    return (kind.__module__.startswith(("psycopg_pool", "sqlalchemy"))
+            and kind.__name__ in ("PoolTimeout", "PoolClosed", "TooManyRequests", "TimeoutError"))
+
+
+def current(setting: Any) -> Any:
+    """psycopg_pool accepts functions for its connection settings, to rotate credentials."""
+    return setting() if callable(setting) else setting
+
+
+class PsycopgPool:
+    def __init__(self, pool: Any):
+        self.pool = pool
+
+    def borrow(self, timeout: float) -> Optional[Loan]:
+        def get() -> Loan:
+            connection = self.pool.getconn(timeout)
+            return Loan(connection, lambda _: self.pool.putconn(connection))
+
+        # The pool's timeout does not cover its health check.
+        return acquire_within(get, timeout) if getattr(self.pool, "_check", None) else get()
+
+    def open_spare(self) -> Loan:
+        connection = self.pool.connection_class.connect(current(self.pool.conninfo) or "", **(current(self.pool.kwargs) or {}))
+        try:
+            if configure := getattr(self.pool, "_configure", None):
+                configure(connection)
+        except BaseException:
+            connection.close()
+            raise
+        return Loan(connection, lambda _: connection.close())
+
+
+class Psycopg2Pool:
+    def __init__(self, pool: Any):
+        self.pool = pool
+
+    def borrow(self, timeout: float) -> Optional[Loan]:
+        until = clock() + timeout
+        while not self.pool.closed and clock() < until:
+            try:
+                return self._get() if self.pool._pool else acquire_within(self._get, until - clock())
+            except importlib.import_module("psycopg2.pool").PoolError:  # This pool has no wait queue.
+                time.sleep(0.05)
+        return None
+
+    def _get(self) -> Loan:
+        connection = self.pool.getconn()
+        return Loan(connection, lambda _: self.pool.putconn(connection))
+
+    def open_spare(self) -> Loan:
+        return from_function(lambda: importlib.import_module("psycopg2").connect(*self.pool._args, **self.pool._kwargs))
+
+
+class SqlAlchemyPool:
+    def __init__(self, pool: Any):
+        self.pool = pool
+
+    def is_queue(self) -> bool:
+        """The other kinds either keep no connection, or hand the caller's own connection out again."""
+        return hasattr(self.pool, "checkedin")
+
+    def is_ready(self) -> bool:
+        """Whether a checkout is expected to need no network round trip."""
+        return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False)
+
+    def get(self) -> Loan:
+        return from_sqlalchemy(self.pool.connect())
+
+    def borrow(self, timeout: float) -> Optional[Loan]:
+        return self.get() if self.is_ready() else acquire_within(self.get, timeout)
+
+    def open_spare(self) -> Loan:
+        proxy = self.pool.recreate().connect()  # The copy has the engine's settings and event listeners.
+        return Loan(proxy.driver_connection, lambda _: proxy.invalidate())

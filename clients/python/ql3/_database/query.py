@@ -1,0 +1,50 @@
+"""Statements, replies and errors, independent of the driver."""
+
+from typing import NamedTuple, Optional
+
+REPLY_TIMEOUT = 10.0
+# Warnings of a commit that the standbys have not confirmed, or of a server that is stopping. A failover may undo the reply.
+UNCONFIRMED_COMMIT = ("01000", "57P01", "57P02")
+_TRANSIENT_CLASSES = ("Unconfirmed", "OperationalError", "InterfaceError", "InternalError")
+
+Row = list[Optional[str]]  # in PostgreSQL's text format; empty if there is no row
+
+
+class Query(NamedTuple):
+    sql: str  # uses $1, $2, ... in order, each once
+    values: tuple[Optional[str], ...]
+    timeout: float
+
+
+class Unconfirmed(Exception):
+    """The statement may or may not have been committed."""
+
+
+def as_text(value: object) -> Optional[str]:
+    if isinstance(value, bool):
+        return "t" if value else "f"
+    return None if value is None else str(value)
+
+
+def _sqlstate(error: BaseException) -> str:
+    return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or ""
+
+
+def is_transient(error: BaseException) -> bool:
+    """Whether a retry can help: a lost connection, a failover, a full disk. Uses the class names of the DB-API."""
+    if _sqlstate(error).startswith(("08", "25006", "40", "53", "55", "57", "58")) or isinstance(error, ConnectionError):
+        return True
+    return any(base.__name__ in _TRANSIENT_CLASSES for base in type(error).__mro__)
+
+
+def is_database_error(error: BaseException) -> bool:
+    return is_transient(error) or type(error).__module__.startswith(("psycopg", "asyncpg", "sqlalchemy", "django.db"))
+
+
+def is_bad_text(error: BaseException) -> bool:
+    return isinstance(error, UnicodeError) or _sqlstate(error).startswith("22")
+
+
+def require_idle(is_idle: bool) -> None:
+    if not is_idle:
+        raise ValueError("the connection is inside a transaction, which once() must not join; pass a pool, an engine or a URL")

@@ -1,0 +1,181 @@
+"""Chooses the connection for each statement of one call.
+
+A pool can be unusable just when an outcome must be stored: its connections are all held by the callers of once(), they
+died in a failover, or it was closed at shutdown. Statements then take turns on one spare connection outside the pool.
+"""
+
+import asyncio
+import concurrent.futures
+import math
+import threading
+import time
+import weakref
+from typing import Any, Callable, Optional
+
+from .._background import after_fork, clock
+from .async_pools import AsyncPool, acquire_within_async
+from .loan import Loan, acquire_within, use, use_async
+from .pools import Pool, is_unavailable
+from .query import Query, Row, Unconfirmed, is_transient
+
+STALL = 1.0  # seconds without any checkout after which a pool counts as stalled
+POLL = 0.02
+
+
+def _patience(query: Query) -> float:
+    return min(STALL, query.timeout / 3)
+
+
+def _required(loan: Optional[Loan], query: Query) -> Loan:
+    if loan is None:
+        raise Unconfirmed(f"no connection within {query.timeout:g} s")
+    return loan
+
+
+class Unpooled:
+    """Opens a connection for each statement."""
+
+    def __init__(self, connect: Callable[[], Loan]):
+        self._connect = connect
+
+    def execute(self, query: Query) -> Row:
+        until = clock() + query.timeout
+        return use(_required(acquire_within(self._connect, query.timeout), query), query, until)
+
+
+class _PoolState:
+    """Shared by all calls that use one pool."""
+
+    def __init__(self) -> None:
+        self.spare = threading.Lock()
+        self.detached = threading.Lock()  # for threads beside an event loop, which may stop while it holds `spare`
+        self.last_checkout = self.last_spare = -math.inf
+
+
+_states: "weakref.WeakKeyDictionary[Any, _PoolState]" = weakref.WeakKeyDictionary()
+after_fork(_states.clear)
+
+
+class _Route:
+    def __init__(self, pool: Any):
+        self._state = _states.get(pool) or _states.setdefault(pool, _PoolState())
+        self._prefer_spare = False
+
+    def _take_spare(self) -> bool:
+        taken = self._prefer_spare and self._state.spare.acquire(blocking=False)
+        if taken:
+            self._state.last_spare = clock()
+        return taken
+
+    def _is_queued_for_spare(self, query: Query) -> bool:
+        """While the spare connection serves others, waiting for it is quicker than waiting for a stalled pool."""
+        return self._prefer_spare and clock() - self._state.last_spare < _patience(query)
+
+    def _note_checkout(self, loan: Optional[Loan], query: Query) -> None:
+        if loan:
+            self._state.last_checkout = clock()
+        self._prefer_spare = clock() - self._state.last_checkout >= _patience(query)
+
+    def _note_error(self, error: Exception, on_spare: bool) -> None:
+        self._prefer_spare = is_transient(error) and not on_spare
+
+
+class Pooled(_Route):
+    def __init__(self, pool: Pool):
+        super().__init__(pool.pool)
+        self._pool = pool
+
+    def execute(self, query: Query) -> Row:
+        until, loan, on_spare = clock() + query.timeout, None, False
+        try:
+            while loan is None and clock() < until:
+                if on_spare := self._take_spare():
+                    loan = _required(acquire_within(self._pool.open_spare, until - clock()), query)
+                else:
+                    loan = self._borrow(query)
+            return use(_required(loan, query), query, until)
+        except Exception as error:
+            self._note_error(error, on_spare)
+            raise
+        finally:
+            if on_spare:
+                self._state.spare.release()
+
+    def _borrow(self, query: Query) -> Optional[Loan]:
+        loan = None
+        try:
+            if not self._is_queued_for_spare(query):
+                loan = self._pool.borrow(_patience(query))
+        except Exception as error:
+            if not is_unavailable(error):
+                raise
+        self._note_checkout(loan, query)
+        if loan is None:
+            time.sleep(POLL)
+        return loan
+
+
+class AsyncPooled(_Route):
+    def __init__(self, pool: AsyncPool):
+        super().__init__(pool.pool)
+        self._pool = pool
+        self._loop: Optional[asyncio.AbstractEventLoop] = None
+
+    async def execute_async(self, query: Query) -> Row:
+        self._loop = asyncio.get_running_loop()
+        until, loan, on_spare = clock() + query.timeout, None, False
+        try:
+            while loan is None and clock() < until:
+                if on_spare := self._take_spare():
+                    return await self._use_spare(query, until)
+                loan = await self._borrow(query)
+            return await use_async(_required(loan, query), query, until)
+        except Exception as error:
+            self._note_error(error, on_spare)
+            raise
+        finally:
+            if on_spare:
+                self._state.spare.release()
+
+    async def _borrow(self, query: Query) -> Optional[Loan]:
+        loan = None
+        try:
+            if not self._is_queued_for_spare(query):
+                loan = await self._pool.borrow(_patience(query))
+        except Exception as error:
+            if not is_unavailable(error):
+                raise
+        self._note_checkout(loan, query)
+        if loan is None:
+            await asyncio.sleep(POLL)
+        return loan
+
+    async def _use_spare(self, query: Query, until: float) -> Row:
+        loan = await acquire_within_async(self._pool.open_spare, until - clock())
+        return await use_async(_required(loan, query), query, until)
+
+    def execute(self, query: Query) -> Row:
+        """For heartbeats and cleanups, which run in threads and are idempotent. The event loop may be blocked or gone."""
+        if self._loop and self._loop.is_running():
+            work = self.execute_async(query)
+            try:
+                return asyncio.run_coroutine_threadsafe(work, self._loop).result(_patience(query))
+            except (concurrent.futures.TimeoutError, concurrent.futures.CancelledError):
+                pass
+            except RuntimeError:  # The loop has just closed.
+                work.close()
+        with self._state.detached:
+            return asyncio.run(self._use_spare_detached(query))
+
+    async def _use_spare_detached(self, query: Query) -> Row:
+        asyncio.get_running_loop().set_default_executor(_InlineExecutor())
+        return await self._use_spare(query, clock() + query.timeout)
+
+
+class _InlineExecutor(concurrent.futures.ThreadPoolExecutor):
+    """Resolves host names during interpreter shutdown, when a real executor rejects work."""
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[Any]":
+        future: concurrent.futures.Future[Any] = concurrent.futures.Future()
+        future.set_result(function(*args, **kwargs))
+        return future

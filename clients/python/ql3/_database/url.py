@@ -1,0 +1,106 @@
+"""Translates the database URLs of application frameworks for libpq. No error contains a password, and TLS is never weakened."""
+
+import functools
+import importlib
+import re
+from typing import Any, Callable, Optional
+
+# These configure the application's pool, driver or session. None selects the server, the role or TLS.
+_IGNORED = frozenset("""
+    schema pgbouncer connection_limit pool_timeout socket_timeout statement_cache_size max_connection_lifetime
+    max_idle_connection_lifetime pool encoding timeout checkout_timeout idle_timeout reaping_frequency prepared_statements
+    advisory_locks statement_limit schema_search_path min_messages reconnect max_connections min_connections pool_size
+    pool_count queue_target queue_interval idle_interval prepare prepared_statement_cache_size prepare_threshold
+    async_fallback command_timeout max_overflow pool_recycle pool_pre_ping conn_max_age conn_health_checks pool_max_conns
+    pool_min_conns pool_min_idle_conns pool_max_conn_lifetime pool_max_conn_lifetime_jitter pool_max_conn_idle_time
+    pool_health_check_period statement_cache_capacity description_cache_capacity default_query_exec_mode query_timeout
+    uselibpqcompat connection_timeout_millis idle_timeout_millis current_schema login_timeout tcp_keep_alive
+    rewrite_batched_inserts stringtype default_row_fetch_size prefer_query_mode server_version charset search_path timezone
+    statement_timeout lock_timeout idle_in_transaction_session_timeout
+""".replace("_", "").split())
+_RENAMED = {"applicationname": "application_name", "connecttimeout": "connect_timeout"}
+_SSLMODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
+_URL = re.compile(r"([\w+:.-]+)://((?:[^@/]*@)?[^?]*)\??(.*)", re.S)
+_SCHEME = re.compile(r"(jdbc:)?(postgres|postgresql|postgis|pgsql|psql|pg|ecto)(\+\w+)?", re.I)
+
+
+def _invalid(cause: str) -> ValueError:
+    return ValueError(f"the connection string is not valid: {cause}")
+
+
+def _sslmode(settings: list[tuple[str, str]], is_libpq: bool) -> Optional[str]:
+    """Combines the parameters ssl, sslmode and sslaccept."""
+    modes, implied = set(), None
+    for name, value in settings:
+        if name == "sslaccept":
+            if value not in ("strict", "accept_invalid_certs"):
+                raise _invalid("sslaccept must be strict or accept_invalid_certs")
+        elif name == "ssl" and value in ("true", "1", ""):
+            implied = "require" if is_libpq and value == "true" else "verify-full"
+        elif name != "ssl" or value not in ("false", "0"):
+            modes.add("require" if value == "no-verify" else value)
+    if len(modes) > 1 or not modes.issubset(_SSLMODES):
+        raise _invalid(f"sslmode must be exactly one of {', '.join(_SSLMODES)}")
+    mode = modes.pop() if modes else implied
+    strict = ("sslaccept", "strict") in settings
+    if (implied and mode in ("disable", "allow", "prefer")) or (strict and mode == "disable"):
+        raise _invalid("ssl or sslaccept requires TLS, but sslmode does not")
+    return "verify-full" if strict else mode
+
+
+def _translate_query(query: str, is_libpq: bool) -> str:
+    kept, tls = [], []
+    for pair in filter(None, query.split("&")):
+        name, _, value = pair.partition("=")
+        key = name.lower().replace("_", "")
+        if key in ("ssl", "sslmode", "sslaccept"):
+            tls.append((key, value.lower()))
+        elif key not in _IGNORED:
+            value = value if is_libpq else value.replace("+", "%20")
+            kept.append(f"{_RENAMED.get(key, name)}={value.replace('=', '%3D')}")
+        elif re.search(r"[?;= ]", value):  # Dropping "schema=public?sslmode=require" would drop TLS.
+            raise _invalid(f"the value of {name} seems to contain another parameter; separate parameters with &")
+    if mode := _sslmode(tls, is_libpq):
+        kept.append(f"sslmode={mode}")
+    return "?" + "&".join(kept) if kept else ""
+
+
+def translate(text: str) -> str:
+    text = text.lstrip("\ufeff").strip()
+    if text[:1] in ("'", '"') and text.endswith(text[0]):
+        text = text[1:-1].strip()
+    if "\0" in text:
+        raise _invalid("it contains a NUL character")
+    if not (url := _URL.fullmatch(text)):
+        return text
+    scheme, location, query = url.groups()
+    if not _SCHEME.fullmatch(scheme):
+        raise _invalid("its scheme does not name PostgreSQL")
+    authority, _, path = location.partition("/")
+    if authority.count("@") > 1 or "@" in path or re.search(r"%(?![0-9A-Fa-f]{2})", text):
+        raise _invalid("%, @ and / in a name or password need percent-encoding")
+    return f"postgresql://{location}{_translate_query(query, scheme in ('postgres', 'postgresql'))}"
+
+
+def _driver() -> tuple[Any, Callable[[str], object]]:
+    """The installed driver, and its parser of connection strings."""
+    for name, module, parser in (("psycopg", "conninfo", "conninfo_to_dict"), ("psycopg2", "extensions", "parse_dsn")):
+        try:
+            return importlib.import_module(name), getattr(importlib.import_module(f"{name}.{module}"), parser)
+        except ImportError:
+            continue
+    raise ImportError("connecting by URL requires a driver: pip install 'psycopg[binary]'")
+
+
+@functools.lru_cache(maxsize=32)
+def connector(text: str) -> Callable[[], Any]:
+    conninfo = translate(text)
+    driver, parse = _driver()
+    try:
+        parse(conninfo)
+        return lambda: driver.connect(conninfo)
+    except driver.Error as error:  # libpq quotes the input, so its error must not even become the context of ours.
+        unknown = re.search(r'(?:query parameter:|connection option) "(\w+)"', str(error))
+    if unknown and "password" not in conninfo.rpartition(unknown[1])[0]:
+        raise _invalid(f"unknown parameter {unknown[1]!r}")
+    raise _invalid("check the parameter names; special characters need percent-encoding in a URL, and quotes in keyword=value form")

@@ -1,0 +1,102 @@
+"""JSON encoding of arguments and results.
+
+Arguments are part of a stored item's identity: changing their encoding would turn repeats into conflicts.
+"""
+
+import dataclasses
+import datetime
+import decimal
+import enum
+import json
+import pathlib
+import uuid
+from collections.abc import Mapping, Set
+from typing import Any, Optional
+
+# See "Stored results" in docs/dispatch.md.
+JSON_PREFIX = "ql3:json:"
+OMITTED_PREFIX = "ql3:omitted:"
+MAX_RESULT_BYTES = 256 * 1024
+MAX_TEXT_BYTES = 2044  # The server cuts plain text at the last character boundary within 2,048 bytes.
+
+_serialize = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+
+
+def _canonical_decimal(number: decimal.Decimal) -> str:
+    """Unlike Decimal.normalize(), this never rounds to the precision of the current context."""
+    if number.is_zero():
+        return "0"
+    if abs(number.adjusted()) > 8192:
+        raise ValueError("a Decimal argument has more than 8192 digits")
+    text = format(number, "f")
+    return text.rstrip("0").rstrip(".") if "." in text else text
+
+
+def _convert(value: Any, canonical: bool) -> Any:
+    """Reduces a value to JSON's types. With `canonical`, equal decimals and equal instants get the same form."""
+    if value is None or isinstance(value, (str, int, float)):
+        return value
+    if isinstance(value, Mapping):
+        converted = {_convert(key, canonical): _convert(each, canonical) for key, each in value.items()}
+        if len(converted) != len(value):
+            raise ValueError("two keys of a mapping have the same JSON encoding")
+        return converted
+    if isinstance(value, (list, tuple)):
+        return [_convert(each, canonical) for each in value]
+    if isinstance(value, Set):
+        return sorted((_convert(each, canonical) for each in value), key=_serialize)
+    if isinstance(value, enum.Enum):
+        return _convert(value.value, canonical)
+    if isinstance(value, decimal.Decimal):
+        return _canonical_decimal(value) if canonical else str(value)
+    if canonical and isinstance(value, datetime.datetime) and value.utcoffset() is not None:
+        return value.astimezone(datetime.timezone.utc).isoformat()
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
+    if isinstance(value, datetime.timedelta):
+        return value.total_seconds()
+    if isinstance(value, (uuid.UUID, pathlib.PurePath)):
+        return str(value)
+    if dataclasses.is_dataclass(type(value)):
+        return {field.name: _convert(getattr(value, field.name), canonical) for field in dataclasses.fields(value)}
+    raise TypeError(f"{type(value).__name__} has no stable JSON encoding; pass the values that identify the action in arguments=")
+
+
+def encode_arguments(arguments: object) -> str:
+    try:
+        converted = _convert(arguments, canonical=True)
+    except RecursionError:
+        raise ValueError("the arguments are circular or nested too deeply") from None
+    if not isinstance(converted, dict):
+        raise TypeError(f"arguments must be a mapping or a dataclass, not {type(arguments).__name__}")
+    return _serialize(converted)
+
+
+def encode_result(value: object, ascii_only: bool = False) -> str:
+    """The detail to store. Never raises: a success must be stored whatever the action returned."""
+    if isinstance(value, str) and not ascii_only and "\0" not in value and not value.startswith("ql3:"):
+        if len(value.encode("utf-8", "replace")) <= MAX_TEXT_BYTES:
+            return value
+    try:
+        text = _serialize(_convert(value, canonical=False))
+    except Exception:
+        return OMITTED_PREFIX + "not_json"
+    return JSON_PREFIX + text if len(text) <= MAX_RESULT_BYTES else OMITTED_PREFIX + "too_large"
+
+
+def omission_reason(detail: str) -> Optional[str]:
+    return detail.removeprefix(OMITTED_PREFIX) if detail.startswith(OMITTED_PREFIX) else None
+
+
+def decode_result(detail: Optional[str], stored_bytes: int) -> tuple[Any, Optional[str]]:
+    """The stored value, and the reason why it is missing or incomplete."""
+    if detail is None:
+        return None, "unavailable"
+    if reason := omission_reason(detail):
+        return None, reason
+    if not detail.startswith(JSON_PREFIX):
+        return detail, "truncated" if stored_bytes > MAX_TEXT_BYTES else None
+    try:
+        return json.loads(detail.removeprefix(JSON_PREFIX)), None
+    except ValueError:  # Version 1.0.0 of the extension cuts every detail.
+        return None, "truncated"

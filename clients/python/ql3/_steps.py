@@ -1,0 +1,64 @@
+"""The protocol is written once, as generators that yield queries and pauses. This module executes them."""
+
+import asyncio
+import random
+import time
+from collections.abc import Awaitable, Generator
+from typing import Any, Callable, Optional, TypeVar, Union, cast
+
+from ._background import clock, log
+from ._database.query import REPLY_TIMEOUT, Query, Row, is_transient
+
+T = TypeVar("T")
+Step = Union[Query, float]  # a float is a pause in seconds
+Steps = Generator[Step, Any, T]
+
+
+def run(steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[], bool] = lambda: False) -> T:
+    try:
+        step = next(steps)
+        while not cancelled():
+            row = None
+            try:
+                if isinstance(step, Query):
+                    row = execute(step)
+                else:
+                    time.sleep(step)
+            except Exception as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(row)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise asyncio.CancelledError
+
+
+async def run_async(steps: Steps[T], execute: Callable[[Query], Awaitable[Row]]) -> T:
+    try:
+        step = next(steps)
+        while True:
+            try:
+                row = await (execute(step) if isinstance(step, Query) else asyncio.sleep(step))
+            except Exception as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(row)
+    except StopIteration as end:
+        return cast(T, end.value)
+
+
+def retry(sql: str, *values: Optional[str], until: float) -> Steps[Row]:
+    """Repeats an idempotent statement until it is answered. Raises the last error at `until`."""
+    pause, logged = 0.05, ""
+    while True:
+        try:
+            row: Row = yield Query(sql, values, max(0.1, min(REPLY_TIMEOUT, until - clock())))
+            return row
+        except Exception as error:
+            if not is_transient(error) or clock() + pause >= until:
+                raise
+            if logged != str(error):
+                log.warning("database request failed, retrying: %s", error)
+            logged = str(error)
+        yield pause * random.uniform(0.5, 1)
+        pause = min(2 * pause, 5)

@@ -1,0 +1,32 @@
+"""Installs packages that a test needs into build/tools, once."""
+
+import fcntl
+import pathlib
+import shutil
+import subprocess
+import sys
+
+from tap import ROOT
+
+
+def install(name, *requirements):
+    """Returns the directory to put on the path. A failed installation fails the test."""
+    target = pathlib.Path(ROOT, "build/tools", name)
+    target.parent.mkdir(parents=True, exist_ok=True)
+    stamp, wanted = target / "installed", " ".join((sys.implementation.cache_tag, *requirements))
+    with open(f"{target}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not stamp.exists() or stamp.read_text() != wanted:
+            shutil.rmtree(target, ignore_errors=True)
+            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile",
+                            "--root-user-action", "ignore", "--target", target, *requirements],
+                           check=True, stdout=sys.stderr, timeout=600)
+            stamp.write_text(wanted)
+    return str(target)
+
+
+def use_application_libraries():
+    """Makes the libraries that the Python client supports importable."""
+    sys.path[:0] = [f"{ROOT}/clients/python", install(
+        "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.10", "asyncpg==0.32.0",
+        "django==5.2.20", "starlette==1.11.2")]
