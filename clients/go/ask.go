@@ -4,50 +4,95 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// ask gets the one row that a statement answers, over a connection of its own that is closed whatever came: nothing arrives late.
-func (a attempt) ask(ctx context.Context, limit time.Duration, into []any, statement string, values ...any) error {
+// errNoConnection marks a statement that was certainly not sent.
+var errNoConnection = errors.New("no database connection")
+
+// ask runs one statement in its own transaction and reads its one row as text. NULL is the empty string.
+func (a attempt) ask(ctx context.Context, limit time.Duration, into []*string, statement string, values ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	config, doubt := a.db.Config(), error(nil)
-	to := config.ConnConfig
-	to.Tracer = nil // tokens are for nobody's log
-	to.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	// Each of several hosts gets its turn, also when the first is silent.
-	to.ConnectTimeout = min(cmp.Or(to.ConnectTimeout, limit), limit/time.Duration(1+len(to.Fallbacks)))
-	to.OnNotice = func(_ *pgconn.PgConn, said *pgconn.Notice) {
-		switch said.Code {
-		case "01000", "57P01", "57P02": // a commit that the standbys haven't confirmed, or a server that stops
-			doubt = errors.New(said.Message)
-		}
-	}
-	if config.BeforeConnect != nil {
-		if err := config.BeforeConnect(ctx, to); err != nil {
-			return err
-		}
-	}
-	db, err := pgx.ConnectConfig(ctx, to)
+	conn, release, err := a.db.acquire(ctx, limit)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoConnection, err)
 	}
-	defer db.Close(ctx)
-	if config.AfterConnect != nil {
-		if err := config.AfterConnect(ctx, db); err != nil {
-			return err
+	defer release()
+
+	socket := conn.Conn()
+	disarm := context.AfterFunc(ctx, func() { socket.Close() })
+	row, err := exchange(conn, statement, values)
+	interrupted := !disarm()
+	if interrupted || err != nil && !refused(err) {
+		// A late reply must reach neither Once nor the application. The pool replaces a closed connection.
+		socket.Close()
+		conn.Close(context.Background())
+		a.db.distrustPool(err)
+	}
+	switch {
+	case err != nil && interrupted:
+		return ctx.Err()
+	case err != nil:
+		return err
+	case len(row) != len(into):
+		return fmt.Errorf("the reply has %d values instead of %d", len(row), len(into))
+	}
+	for i, value := range row {
+		*into[i] = value
+	}
+	return nil
+}
+
+// exchange uses pgconn's message-level API, because the notice handler of a pooled connection belongs to the application, and
+// an unconfirmed commit is reported only by a notice. It also keeps tokens from query tracers. The statement is unnamed, so
+// that it works behind a transaction pooler.
+func exchange(conn *pgconn.PgConn, statement string, values []string) (row []string, failure error) {
+	if conn.TxStatus() != 'I' {
+		return nil, errors.New("the connection is inside a transaction")
+	}
+	parameters := make([][]byte, len(values))
+	for i, value := range values {
+		parameters[i] = []byte(value)
+	}
+	frontend := conn.Frontend()
+	frontend.SendParse(&pgproto3.Parse{Query: statement})
+	frontend.SendBind(&pgproto3.Bind{Parameters: parameters})
+	frontend.SendExecute(&pgproto3.Execute{})
+	frontend.SendSync(&pgproto3.Sync{})
+	if err := frontend.Flush(); err != nil {
+		return nil, err
+	}
+	for {
+		message, err := conn.ReceiveMessage(context.Background())
+		if err != nil {
+			return nil, err
+		}
+		switch message := message.(type) {
+		case *pgproto3.DataRow:
+			for _, value := range message.Values {
+				row = append(row, string(value))
+			}
+		case *pgproto3.ErrorResponse:
+			failure = pgconn.ErrorResponseToPgError(message)
+		case *pgproto3.NoticeResponse:
+			// The standbys have not confirmed the commit, or the server is stopping.
+			if slices.Contains([]string{"01000", "57P01", "57P02"}, message.Code) {
+				failure = cmp.Or(failure, errors.New(message.Message))
+			}
+		case *pgproto3.ReadyForQuery:
+			if message.TxStatus != 'I' {
+				return nil, errors.New("the statement was not committed")
+			}
+			return row, failure
 		}
 	}
-	doubt = nil
-	// Prepared without a name: a pooler may give each transaction another server connection.
-	if err := db.QueryRow(ctx, statement, append([]any{pgx.QueryExecModeExec}, values...)...).Scan(into...); err != nil {
-		return err
-	}
-	return doubt
 }
 
 // sqlstate is the server's word for an error, or empty where no server has spoken.

@@ -7,17 +7,11 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 const (
-	claim = `SELECT verdict, CASE verdict WHEN 'concluded' THEN state WHEN 'unknown' THEN verdict ELSE '' END,
-		coalesce(CASE verdict WHEN 'concluded' THEN (SELECT o.detail FROM ql3.ql3_dispatch_observe($1, $2) AS o) END, detail, '')
-		FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)`
+	claim    = `SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)`
 	permit   = `SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4::uuid, $5::uuid)`
 	extend   = `SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4::uuid, $5::interval)`
 	settle   = `SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4::uuid, $5, $6, $7::uuid)`
@@ -27,15 +21,10 @@ const (
 	moments     = 5 * time.Second  // how long a caller that has cancelled waits for an outcome to be stored
 )
 
-var verdicts = map[string]Status{
-	"recorded": "", "concluded": StatusDoneBefore, "unknown": StatusUnknown, "foreign": StatusBusy,
-	"identity_conflict": StatusConflict, "halted": StatusHalted,
-}
-
 // attempt is one token's try. It is copied where it goes on behind the caller, who may begin another one.
 type attempt struct {
 	Request
-	db            *pgxpool.Pool
+	db            *connections
 	arguments     []byte
 	writer        string
 	token, permit string // known to this process only
@@ -51,38 +40,35 @@ func newID() string {
 
 func (a attempt) observeAfter() string { return fmt.Sprintf("%d us", a.ObserveAfter.Microseconds()) }
 
-// claim takes the item, or says with a status why not. A lost answer is asked for again under the same token.
-func (a attempt) claim(ctx context.Context) (status Status, outcome, detail string, err error) {
-	verdict := ""
+// claim asks for the item. After a lost reply it asks again with the same token.
+func (a attempt) claim(ctx context.Context) (v verdict, err error) {
 	for try, doubt := 0, false; ; try++ {
-		err = a.ask(ctx, answerLimit, []any{&verdict, &outcome, &detail}, claim,
+		err = a.ask(ctx, answerLimit, []*string{&v.name, &v.state, &v.detail}, claim,
 			a.UID, a.Item, a.Action, string(a.arguments), a.writer, a.token, a.observeAfter())
+		if err == nil && v.name == "released" { // recovery was faster than the reply
+			return v, fmt.Errorf("the claim was released: %s", v.detail)
+		}
 		if err == nil {
-			break
+			return v, nil
 		}
-		doubt = doubt || !errors.As(err, new(*pgconn.ConnectError))
+		doubt = doubt || !errors.Is(err, errNoConnection) && !refused(err)
 		if refused(err) || !pause(ctx, try) {
-			if doubt { // it may have come through; what stays has no permission, and ql3 supervise frees it
-				_, _ = a.settle(context.WithoutCancel(ctx), "not_sent", "its claim was not answered")
+			if doubt { // The claim may have been recorded, and would block the item.
+				err = errors.Join(err, a.keep(ctx, "not_sent", "its claim was not answered"))
 			}
-			return "", "", "", err
+			return v, err
 		}
 	}
-	status, known := verdicts[verdict]
-	if !known { // released: recovery was faster than the answer
-		return "", "", "", fmt.Errorf("the claim was %s: %s", verdict, detail)
-	}
-	return status, outcome, detail, nil
 }
 
 // askPermission returns nil once for an attempt: the action may be called, now. It asks a single time. Without a clear answer
 // in time there is no call, and the database is told so, under the permit's id, whatever arrives later.
 func (a attempt) askPermission(ctx context.Context) error {
-	asked, granted := time.Now(), false
-	err := a.ask(ctx, min(answerLimit, a.ObserveAfter/2), []any{&granted}, permit, a.UID, a.Item, a.writer, a.token, a.permit)
+	asked, granted := time.Now(), ""
+	err := a.ask(ctx, min(answerLimit, a.ObserveAfter/2), []*string{&granted}, permit, a.UID, a.Item, a.writer, a.token, a.permit)
 	switch {
 	case err != nil:
-	case !granted:
+	case granted != "t":
 		err = errors.New("the permission was refused")
 	case elapsed(asked) > a.ObserveAfter/2:
 		err = errors.New("the permission came too late")
@@ -102,23 +88,21 @@ func elapsed(since time.Time) time.Duration {
 // extending calls the action, and says from beside it that it still runs.
 func (a attempt) extending(ctx context.Context, action func(context.Context) (string, error)) (string, error) {
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var beside sync.WaitGroup
-	beside.Go(func() {
-		next, answer := a.ObserveAfter/3, "extended"
-		for answer == "extended" {
+	defer stop()
+	heartbeat := time.AfterFunc(a.ObserveAfter/3, func() {
+		for answer := "extended"; answer == "extended"; {
+			next := a.ObserveAfter / 3
+			if a.ask(running, min(answerLimit, a.ObserveAfter/6), []*string{&answer}, extend, a.UID, a.Item, a.writer, a.token, a.observeAfter()) != nil {
+				next = a.ObserveAfter / 12
+			}
 			select {
 			case <-running.Done():
 				return
 			case <-time.After(next):
 			}
-			next = a.ObserveAfter / 3
-			if a.ask(running, min(answerLimit, a.ObserveAfter/6), []any{&answer}, extend, a.UID, a.Item, a.writer, a.token, a.observeAfter()) != nil {
-				next = a.ObserveAfter / 12
-			}
 		}
 	})
-	defer beside.Wait()
-	defer stop()
+	defer heartbeat.Stop()
 	return action(ctx)
 }
 
@@ -137,16 +121,15 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 				stored <- nil
 				return
 			}
+			if outcome == "not_sent" && refused(err) && detail == asciiDetail(outcome, detail) && ctx.Err() != nil {
+				stored <- err // Retrying cannot help, and no caller waits.
+				return
+			}
 			if try%50 == 0 { // the first, and then about once a minute
 				slog.WarnContext(ctx, "ql3: an outcome is not stored yet", "request", a.UID, "item", a.Item, "outcome", outcome, "error", err)
 			}
 			if strings.HasPrefix(sqlstate(err), "22") { // no outcome is lost for its text
-				detail = strings.Map(func(r rune) rune {
-					if r < ' ' || r > '~' {
-						return '?'
-					}
-					return r
-				}, detail)
+				detail = asciiDetail(outcome, detail)
 			}
 			pause(context.WithoutCancel(ctx), try)
 		}
@@ -167,11 +150,11 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 // settle tells an outcome once. Where a failover has lost the row of an attempt that was called, it is "asserted" anew, and the
 // next settle adds the detail.
 func (a attempt) settle(ctx context.Context, outcome, detail string) (answer string, err error) {
-	err = a.ask(ctx, answerLimit, []any{&answer}, settle, a.UID, a.Item, a.writer, a.token, outcome, detail, a.permit)
+	err = a.ask(ctx, answerLimit, []*string{&answer}, settle, a.UID, a.Item, a.writer, a.token, outcome, detail, a.permit)
 	if err != nil || outcome == "not_sent" || answer != "absent" && answer != "foreign" {
 		return answer, err
 	}
-	err = a.ask(ctx, answerLimit, []any{&answer}, reassert, a.UID, a.Item, a.Action, string(a.arguments), a.writer, a.token, outcome)
+	err = a.ask(ctx, answerLimit, []*string{&answer}, reassert, a.UID, a.Item, a.Action, string(a.arguments), a.writer, a.token, outcome)
 	if answer == "recorded" {
 		answer = "asserted"
 	}

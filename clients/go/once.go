@@ -13,9 +13,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
+	"strings"
+	"sync"
 	"time"
+	"unicode"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 )
@@ -53,10 +57,10 @@ const (
 var meanings = map[Status]string{
 	StatusDoneBefore: "it has an outcome already",
 	StatusFailed:     "it failed",
-	StatusBusy:       "somebody else has it",
-	StatusConflict:   "it is known as something else",
+	StatusBusy:       "another caller has the item",
+	StatusConflict:   "conflict",
 	StatusHalted:     "dispatch is halted",
-	StatusUnknown:    "nobody knows whether it happened, look before you use a new UID",
+	StatusUnknown:    "the outcome is unknown, check the external system",
 	StatusNotSent:    "nothing was done",
 }
 
@@ -66,28 +70,15 @@ type Result struct {
 	Status  Status
 	Outcome string
 	Detail  string
+	// Omitted is set if a repeat cannot return the action's result: "too_large" (see [MaxResultBytes]), "not_json",
+	// "truncated", "unavailable" or "wrong_type".
+	Omitted string
 }
 
-type declared struct {
-	error
-	outcome string
-}
-
-func (d declared) Unwrap() error { return d.error }
-
-func declare(err error, outcome string) error {
-	if err == nil {
-		return nil
-	}
-	return declared{err, outcome}
-}
-
-// Failed declares that an error of the action means that it did not happen, and that this is its outcome. Failed(nil) is nil.
-// After an error that nobody has declared nobody knows: a request that timed out may have arrived.
-func Failed(err error) error { return declare(err, "failed") }
-
-// NotSent declares that nothing went out, as when a connection was refused: the action may be called again.
-func NotSent(err error) error { return declare(err, "not_sent") }
+var writerName = sync.OnceValue(func() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%.60s-%d", host, os.Getpid())
+})
 
 // Once calls action unless it was called before for this item of this request. The error is nil if and only if the action has
 // succeeded, now or before; it wraps the error of an action that was called now. The Result says more in either case.
@@ -96,65 +87,106 @@ func NotSent(err error) error { return declare(err, "not_sent") }
 // waited for all the same. An outcome that it declares is stored if the database answers within moments; if not, Once returns and
 // storing goes on while the process lives. Otherwise the attempt is left for ql3 supervise to observe, as after a panic.
 //
-// db lends its settings and hooks only: each statement has a short connection of its own, beside the pool's limit, because one
-// in doubt has to be given up. A pooler in transaction mode may be in between.
+// Each statement borrows a connection from db, and none is held while the action runs. A pooler in transaction mode may be
+// in between.
 func Once(ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (detail string, err error)) (Result, error) {
-	a := attempt{Request: request, db: db, arguments: []byte("{}")}
+	var returned string
+	result, _, err := dispatch(ctx, db, request, func(ctx context.Context) (string, error) {
+		text, err := action(ctx)
+		if err == nil {
+			returned = text
+		}
+		return encodeText(returned), err
+	})
+	result.Detail = cmp.Or(returned, result.Detail) // The first caller also gets a result that is too large to store.
+	return result, err
+}
+
+// dispatch runs the protocol. The action returns an encoded result; stored is the encoded result of an earlier call.
+func dispatch(ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (string, error)) (result Result, stored string, err error) {
+	a, err := newAttempt(ctx, db, request)
+	result = Result{Status: StatusNotSent}
+	if err == nil {
+		result, stored, err = a.run(ctx, action)
+	}
+	result, err = request.finish(result, err)
+	return result, stored, err
+}
+
+func newAttempt(ctx context.Context, db *pgxpool.Pool, request Request) (a attempt, err error) {
+	a = attempt{Request: request, db: &connections{pool: db}, arguments: []byte("{}"), writer: writerName()}
 	a.ObserveAfter, a.Deadline = cmp.Or(a.ObserveAfter, 5*time.Minute), cmp.Or(a.Deadline, 30*time.Second)
-	if request.Arguments != nil {
-		var err error
-		if a.arguments, err = json.Marshal(request.Arguments); err != nil {
-			return a.end(StatusNotSent, "", "", err)
+	invisible := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Z) }
+	for _, id := range []string{a.UID, a.Item} {
+		if strings.TrimFunc(id, invisible) != id {
+			slog.WarnContext(ctx, "ql3: an id starts or ends with an invisible character, so it differs from the same id without it", "id", id)
 		}
 	}
-	host, _ := os.Hostname()
-	a.writer = fmt.Sprintf("%.60s-%d", host, os.Getpid())
+	if request.Arguments != nil {
+		a.arguments, err = json.Marshal(request.Arguments)
+	}
+	return a, err
+}
 
+func (a attempt) run(ctx context.Context, action func(context.Context) (string, error)) (result Result, stored string, err error) {
 	asking, cancel := context.WithTimeout(ctx, a.Deadline)
 	defer cancel()
 	for try := 0; ; try++ {
 		a.token, a.permit = newID(), newID()
-		status, outcome, detail, err := a.claim(asking)
-		if err == nil && status != "" {
-			return a.end(status, outcome, detail, nil)
+		v, err := a.claim(asking)
+		if err == nil && v.name != "recorded" {
+			if result = v.result(); result.Status == StatusDoneBefore {
+				result, stored = a.replay(asking, result)
+			}
+			return result, stored, nil
 		}
 		if err == nil {
 			if err = a.askPermission(asking); err == nil {
-				return a.act(ctx, action)
+				result, err = a.act(ctx, action)
+				return result, "", err
 			}
 		}
 		if refused(err) || !pause(asking, try) {
-			return a.end(StatusNotSent, "", "", err)
+			return Result{Status: StatusNotSent}, "", err
 		}
 	}
 }
 
 // act makes the call. Only this function does, and it is reached with a fresh permission only.
 func (a attempt) act(ctx context.Context, action func(context.Context) (string, error)) (Result, error) {
+	ctx, scope := newScope(ctx)
 	detail, err := a.extending(ctx, action)
-	status, outcome := StatusDone, "succeeded"
-	if err != nil {
-		means := declared{outcome: "unknown"}
-		errors.As(err, &means)
-		status, outcome, detail = Status(means.outcome), means.outcome, err.Error()
+	result := Result{Status: StatusDone, Outcome: "succeeded"}
+	if err == nil {
+		result.Detail, result.Omitted = decodeText(detail)
+		a.warnIfOmitted(ctx, result)
+	} else {
+		outcome := scope.outcomeOf(err)
+		detail = err.Error()
+		result = Result{Status: Status(outcome), Outcome: outcome, Detail: detail}
 	}
-	if status == StatusUnknown && ctx.Err() != nil { // what was cancelled here may still go on outside: nobody is told to look yet
-		return a.end(status, outcome, detail, err)
+	if result.Status == StatusUnknown && ctx.Err() != nil { // what was cancelled here may still go on outside: nobody is told to look yet
+		return result, err
 	}
-	if late := a.keep(ctx, outcome, detail); late != nil {
-		return a.end(StatusUnknown, outcome, detail, fmt.Errorf("%s, and the database does not know it yet: %w", outcome, errors.Join(err, late)))
+	if late := a.keep(ctx, result.Outcome, detail); late != nil {
+		result.Status = StatusUnknown
+		return result, fmt.Errorf("%s, and the database does not know it yet: %w", result.Outcome, errors.Join(err, late))
 	}
-	return a.end(status, outcome, detail, err)
+	return result, err
 }
 
-func (a attempt) end(status Status, outcome, detail string, err error) (Result, error) {
-	if status == StatusDone || status == StatusDoneBefore && outcome == "succeeded" {
-		return Result{status, outcome, detail}, nil
+// finish builds the error of Once.
+func (r Request) finish(result Result, cause error) (Result, error) {
+	if result.Status == StatusDone || result.Status == StatusDoneBefore && result.Outcome == "succeeded" {
+		return result, nil
 	}
-	if err == nil {
-		err = errors.New(cmp.Or(detail, outcome))
+	if cause == nil {
+		cause = errors.New(cmp.Or(result.Detail, result.Outcome))
 	}
-	return Result{status, outcome, cmp.Or(detail, err.Error())}, fmt.Errorf("ql3: %s of %s for %s: %s: %w", a.Action, a.Item, a.UID, meanings[status], err)
+	result.Detail = cmp.Or(result.Detail, cause.Error())
+	err := fmt.Errorf("ql3: %s of %s for %s: %s: %w", r.Action, r.Item, r.UID, meanings[result.Status], cause)
+	// An enclosing action that returns this error may already have had an effect.
+	return result, declare(err, "unknown")
 }
 
 // pause waits before the next try, 0.1 s at first and up to 2 s, and tells whether there is to be one.

@@ -38,6 +38,11 @@ func main() {
 		}
 		defer ledger.Close()
 		fmt.Fprintf(ledger, "%s %s\n", request.UID, request.Item)
+		if os.Getenv("NESTED") != "" { // The receipt is not sent, which says nothing about the line above.
+			receipt := ql3.Request{UID: request.UID + "-receipt", Item: request.Item, Action: "test"}
+			_, err := ql3.Once(ctx, db, receipt, func(context.Context) (string, error) { return "", ql3.NotSent(errors.New("refused")) })
+			return "", err
+		}
 		err = exec.CommandContext(ctx, os.Args[3], os.Args[4:]...).Run()
 		if ended := new(exec.ExitError); errors.As(err, &ended) && ended.ExitCode() == 3 {
 			return "", ql3.Failed(err)

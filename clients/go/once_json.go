@@ -1,0 +1,41 @@
+package ql3
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// OnceJSON is [Once] for an action that returns a value. The value is stored as JSON, and a repeat decodes it into T.
+// If a repeat cannot return the value, it is zero and Result.Omitted says why; the error is still nil.
+//
+// A channel, function or iterator stands for unfinished work, and is never stored as a success.
+func OnceJSON[T any](ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (T, error)) (T, Result, error) {
+	var value T
+	if isDeferred(reflect.TypeFor[T]()) {
+		result, err := request.finish(Result{Status: StatusNotSent}, fmt.Errorf("%T stands for unfinished work", value))
+		return value, result, err
+	}
+	result, stored, err := dispatch(ctx, db, request, func(ctx context.Context) (string, error) {
+		var err error
+		if value, err = action(ctx); err != nil {
+			return "", err
+		}
+		var unsupported *json.UnsupportedTypeError
+		if _, err := json.Marshal(value); errors.As(err, &unsupported) && isDeferred(unsupported.Type) {
+			return "", fmt.Errorf("the action returned unfinished work (%s)", unsupported.Type)
+		}
+		return encodeJSON(value), nil
+	})
+	if err == nil && result.Status == StatusDoneBefore && result.Omitted == "" && decodeJSON(stored, &value) != nil {
+		var zero T
+		value, result.Omitted = zero, "wrong_type"
+	}
+	return value, result, err
+}
+
+func isDeferred(t reflect.Type) bool { return t.Kind() == reflect.Chan || t.Kind() == reflect.Func }

@@ -1,0 +1,226 @@
+package ql3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+func expect[T comparable](t testing.TB, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("got %.200s, want %.200s", fmt.Sprint(got), fmt.Sprint(want))
+	}
+}
+
+func openPool(t testing.TB, size int) *pgxpool.Pool {
+	pool, err := Open(t.Context(), fmt.Sprintf("%s pool_max_conns=%d", os.Getenv("DATABASE"), size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(pool.Close)
+	return pool
+}
+
+func newRequest() Request { return Request{UID: newID(), Item: "card", Action: "charge"} }
+
+func returning[T any](value T, err error) func(context.Context) (T, error) {
+	return func(context.Context) (T, error) { return value, err }
+}
+
+func TestNestedDeclarations(t *testing.T) {
+	pool, cause := openPool(t, 1), errors.New("refused")
+	forms := map[string]func(returned, declared error) error{
+		"returned": func(err, _ error) error { return err },
+		"wrapped":  func(err, _ error) error { return fmt.Errorf("receipt: %w", err) },
+		"joined":   func(err, _ error) error { return errors.Join(NotSent(cause), err) },
+		"captured": func(_, err error) error { return err },
+	}
+	for name, form := range forms {
+		t.Run(name, func(t *testing.T) {
+			for _, declared := range []error{NotSent(cause), Failed(cause)} {
+				request, charges := newRequest(), 0
+				for try := range 3 {
+					result, err := Once(t.Context(), pool, request, func(ctx context.Context) (string, error) {
+						charges++
+						_, err := Once(ctx, pool, newRequest(), returning("", declared))
+						return "", form(err, declared)
+					})
+					expect(t, result.Status, StatusUnknown)
+					expect(t, errors.Is(err, cause), try == 0)
+				}
+				expect(t, charges, 1)
+			}
+		})
+	}
+}
+
+func TestOwnDeclarations(t *testing.T) {
+	pool, request, sentinel := openPool(t, 1), newRequest(), NotSent(errors.New("refused"))
+	for range 2 {
+		result, _ := Once(t.Context(), pool, request, returning("", fmt.Errorf("dial: %w", sentinel)))
+		expect(t, result.Status, StatusNotSent)
+	}
+	result, _ := Once(t.Context(), pool, request, func(ctx context.Context) (string, error) {
+		_, err := Once(ctx, pool, newRequest(), returning("", sentinel))
+		return "", Failed(err)
+	})
+	expect(t, result.Status, StatusFailed)
+}
+
+func TestConflict(t *testing.T) {
+	pool, charge := openPool(t, 1), newRequest()
+	Once(t.Context(), pool, charge, returning("ch_1", nil))
+	refund, larger := charge, charge
+	refund.Action, larger.Arguments = "refund", map[string]int{"cents": 490}
+	for _, request := range []Request{refund, larger} {
+		result, err := Once(t.Context(), pool, request, returning("again", nil))
+		expect(t, result.Status, StatusConflict)
+		expect(t, result.Outcome, "")
+		expect(t, strings.Contains(fmt.Sprint(err), "succeeded"), true)
+		expect(t, strings.Contains(strings.ToLower(fmt.Sprint(err)), "uid"), false)
+	}
+}
+
+func TestUnexpectedVerdicts(t *testing.T) {
+	for _, v := range []verdict{{"concluded", "claimed", "it was not sent"}, {"from_a_later_version", "", ""}} {
+		expect(t, v.result().Status, StatusUnknown)
+		expect(t, strings.Contains(v.result().Detail, "not sent"), false)
+	}
+}
+
+func TestStoredText(t *testing.T) {
+	pool := openPool(t, 1)
+	for text, omitted := range map[string]string{
+		"": "", "a\x00b": "", "ql3:json:1": "", "\xff": "not_json",
+		strings.Repeat("x", 2048):             "",
+		strings.Repeat("😀", 16<<10):           "",
+		strings.Repeat("<", MaxResultBytes-2): "",
+		strings.Repeat("x", MaxResultBytes-1): "too_large",
+	} {
+		request := newRequest()
+		first, _ := Once(t.Context(), pool, request, returning(text, nil))
+		expect(t, first, Result{StatusDone, "succeeded", text, omitted})
+		if omitted != "" {
+			text = ""
+		}
+		again, _ := Once(t.Context(), pool, request, returning("again", nil))
+		expect(t, again, Result{StatusDoneBefore, "succeeded", text, omitted})
+	}
+}
+
+func TestStoredJSON(t *testing.T) {
+	type receipt struct{ Cents int64 }
+	pool, request := openPool(t, 1), newRequest()
+	for _, cents := range []int64{1<<62 + 1, 0} {
+		got, _, err := OnceJSON(t.Context(), pool, request, returning(receipt{cents}, nil))
+		expect(t, err, nil)
+		expect(t, got, receipt{1<<62 + 1})
+	}
+	_, result, _ := OnceJSON(t.Context(), pool, request, returning(0, nil))
+	expect(t, result.Omitted, "wrong_type")
+}
+
+func TestUnfinishedWork(t *testing.T) {
+	pool := openPool(t, 1)
+	_, result, _ := OnceJSON(t.Context(), pool, newRequest(), returning[iter.Seq[int]](nil, nil))
+	expect(t, result.Status, StatusNotSent)
+	_, result, _ = OnceJSON(t.Context(), pool, newRequest(), returning([]any{make(chan int)}, nil))
+	expect(t, result.Status, StatusUnknown)
+}
+
+func TestNoConnectionIsHeldDuringTheAction(t *testing.T) {
+	pool := openPool(t, 10)
+	var calls, inAction sync.WaitGroup
+	inAction.Add(200)
+	for range 200 {
+		calls.Go(func() {
+			arrive := sync.OnceFunc(inAction.Done)
+			defer arrive()
+			_, err := Once(t.Context(), pool, newRequest(), func(context.Context) (string, error) {
+				arrive()
+				inAction.Wait()
+				return "", nil
+			})
+			expect(t, err, nil)
+		})
+	}
+	calls.Wait()
+	expect(t, pool.Stat().AcquiredConns(), 0)
+	expect(t, pool.Stat().AcquireCount() >= 200, true)
+}
+
+func TestCallerHoldsTheOnlyConnection(t *testing.T) {
+	pool, request := openPool(t, 1), newRequest()
+	tx, err := pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	Once(t.Context(), pool, request, returning("ch_1", nil))
+	expect(t, tx.Rollback(t.Context()), nil)
+	result, _ := Once(t.Context(), pool, request, returning("again", nil))
+	expect(t, result.Detail, "ch_1")
+}
+
+func TestShutdownDuringTheAction(t *testing.T) {
+	pool := openPool(t, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result, _ := Once(ctx, pool, newRequest(), func(context.Context) (string, error) {
+		cancel()
+		pool.Close()
+		return "ch_1", nil
+	})
+	expect(t, result.Status, StatusDone)
+}
+
+func TestCancellationAtAnyMoment(t *testing.T) {
+	pool := openPool(t, 2)
+	for step := range 60 {
+		request, calls := newRequest(), 0
+		action := func(context.Context) (string, error) {
+			calls++
+			return "", nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(step*step)*time.Microsecond)
+		Once(ctx, pool, request, action)
+		cancel()
+		_, err := Once(t.Context(), pool, request, action)
+		expect(t, err, nil)
+		expect(t, calls, 1)
+	}
+}
+
+// BenchmarkPoolOverhead alternates between Once and the same statements on a kept connection, with pgx's defaults.
+func BenchmarkPoolOverhead(b *testing.B) {
+	ctx, pool := b.Context(), openPool(b, 10)
+	kept, err := pool.Acquire(ctx)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer kept.Release()
+	var withOnce, withSQL time.Duration
+	for b.Loop() {
+		start := time.Now()
+		_, err := Once(ctx, pool, newRequest(), returning("ch_1", nil))
+		withOnce += time.Since(start)
+
+		start = time.Now()
+		uid, token, permitID := newID(), newID(), newID()
+		_, claimErr := kept.Exec(ctx, claim, uid, "card", "charge", "{}", "bench", token, "300 s")
+		_, permitErr := kept.Exec(ctx, permit, uid, "card", "bench", token, permitID)
+		_, settleErr := kept.Exec(ctx, settle, uid, "card", "bench", token, "succeeded", "ch_1", permitID)
+		withSQL += time.Since(start)
+		expect(b, errors.Join(err, claimErr, permitErr, settleErr), nil)
+	}
+	b.ReportMetric(withOnce.Seconds()*1000/float64(b.N), "once-ms")
+	b.ReportMetric(withSQL.Seconds()*1000/float64(b.N), "sql-ms")
+}

@@ -1,0 +1,91 @@
+package ql3
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// MaxResultBytes is the largest result that a repeat returns, measured as compact JSON with non-ASCII characters escaped.
+const MaxResultBytes = 256 << 10
+
+// See "Stored results" in docs/dispatch.md.
+const (
+	jsonPrefix    = "ql3:json:"
+	omittedPrefix = "ql3:omitted:"
+	maxTextBytes  = 2044 // the server cuts plain text at the last character boundary within 2,048 bytes
+)
+
+func encodeText(text string) string {
+	switch {
+	case !utf8.ValidString(text):
+		return omittedPrefix + "not_json"
+	case len(text) > maxTextBytes || strings.HasPrefix(text, "ql3:") || strings.ContainsRune(text, 0):
+		return encodeJSON(text)
+	}
+	return text
+}
+
+// encodeJSON produces ASCII, which every database encoding can store.
+func encodeJSON(value any) string {
+	var text, ascii strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	if encoder.Encode(value) != nil {
+		return omittedPrefix + "not_json"
+	}
+	for _, r := range strings.TrimSuffix(text.String(), "\n") {
+		if r < utf8.RuneSelf {
+			ascii.WriteRune(r)
+		} else {
+			for _, unit := range utf16.AppendRune(nil, r) {
+				fmt.Fprintf(&ascii, `\u%04x`, unit)
+			}
+		}
+		if ascii.Len() > MaxResultBytes {
+			return omittedPrefix + "too_large"
+		}
+	}
+	return jsonPrefix + ascii.String()
+}
+
+// decodeText returns a stored string as it was, and any other value as JSON text.
+func decodeText(stored string) (text, omitted string) {
+	if reason, ok := strings.CutPrefix(stored, omittedPrefix); ok {
+		return "", reason
+	}
+	document, isJSON := strings.CutPrefix(stored, jsonPrefix)
+	switch {
+	case !isJSON && len(stored) > maxTextBytes:
+		return stored, "truncated"
+	case !isJSON:
+		return stored, ""
+	case !json.Valid([]byte(document)): // version 1.0.0 of the extension cuts every detail
+		return "", "truncated"
+	case json.Unmarshal([]byte(document), &text) == nil:
+		return text, ""
+	}
+	return document, ""
+}
+
+func decodeJSON(stored string, into any) error {
+	if !strings.HasPrefix(stored, jsonPrefix) {
+		stored = encodeJSON(stored)
+	}
+	return json.Unmarshal([]byte(strings.TrimPrefix(stored, jsonPrefix)), into)
+}
+
+// asciiDetail replaces a detail that the database's encoding rejects. A result loses nothing.
+func asciiDetail(outcome, detail string) string {
+	if outcome == "succeeded" && !strings.HasPrefix(detail, "ql3:") {
+		return encodeJSON(detail)
+	}
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > 0x7f {
+			return '?'
+		}
+		return r
+	}, detail)
+}

@@ -1,0 +1,62 @@
+package ql3
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+)
+
+// The detail is the action's result only if the caller wrote it, and no override or prune has replaced it.
+const observe = `SELECT detail,
+	detail IS NOT NULL AND writer_outcome = 'succeeded' AND override_outcome IS NULL AND action IS NOT NULL
+	FROM (SELECT) AS one LEFT JOIN ql3.ql3_dispatch_observe($1, $2) ON true`
+
+// A verdict is the row of ql3_dispatch_claim.
+type verdict struct{ name, state, detail string }
+
+var statusOfVerdict = map[string]Status{"foreign": StatusBusy, "identity_conflict": StatusConflict, "halted": StatusHalted}
+
+// result explains a verdict that does not allow a call. A conflict has no Outcome, which callers would take for their own.
+func (v verdict) result() Result {
+	switch {
+	case statusOfVerdict[v.name] != "":
+		return Result{Status: statusOfVerdict[v.name], Detail: v.detail}
+	case strings.Contains(v.detail, "; it was another "): // how version 1.0.0 of the extension reports this conflict
+		return Result{Status: StatusConflict, Detail: "the item is recorded with another action or other arguments; its stored state is " + v.state}
+	case v.name == "concluded" && slices.Contains([]string{"succeeded", "failed", "not_sent"}, v.state):
+		return Result{Status: StatusDoneBefore, Outcome: v.state, Detail: v.detail}
+	case v.name != "unknown":
+		v.detail = fmt.Sprintf("unexpected verdict %q with state %q", v.name, v.state)
+	}
+	return Result{Status: StatusUnknown, Outcome: "unknown", Detail: v.detail}
+}
+
+// replay adds what was stored with an earlier outcome, and also returns it undecoded.
+func (a attempt) replay(ctx context.Context, result Result) (Result, string) {
+	var stored, isResult string
+	for try := 0; ; try++ {
+		err := a.ask(ctx, answerLimit, []*string{&stored, &isResult}, observe, a.UID, a.Item)
+		if err == nil || refused(err) || !pause(ctx, try) {
+			break
+		}
+	}
+	if stored != "" {
+		result.Detail = stored
+	}
+	if result.Outcome == "succeeded" {
+		result.Omitted = "unavailable"
+		if isResult == "t" {
+			result.Detail, result.Omitted = decodeText(stored)
+			a.warnIfOmitted(ctx, result)
+		}
+	}
+	return result, stored
+}
+
+func (a attempt) warnIfOmitted(ctx context.Context, result Result) {
+	if result.Omitted != "" {
+		slog.WarnContext(ctx, "ql3: the result is not stored whole", "request", a.UID, "item", a.Item, "reason", result.Omitted)
+	}
+}
