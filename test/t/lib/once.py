@@ -6,6 +6,7 @@ prints; a ledger outside the database counts the calls. In a test:
 `test/t/once_NAME frozen halted` runs these two only, and ONCE_RUNS=1000 test/t/once_NAME by_chance a thousand drawn ones.
 """
 
+import contextlib
 import json
 import os
 import random
@@ -254,6 +255,7 @@ class Once:
         request = self.request()
         client = self.held(request, "exit 3")
         self.stage.ask("ALTER ROLE supervisor CONNECTION LIMIT 0; ALTER ROLE supervisor SET default_transaction_read_only = on")
+        self.stage.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'supervisor'")  # those of a pool
         self.let_go()
         until(client.said, "its first try")
         self.restart()
@@ -337,6 +339,24 @@ class Once:
         self.let_go()
         same(self.calls(request), 1, "cancelled: one call")
 
+    def cancelled_at_every_step(self):
+        def interrupt(client):
+            client.signal(signal.SIGINT)
+            with contextlib.suppress(subprocess.TimeoutExpired):  # It may wait for the statement that is held back here.
+                client.process.wait(0.5)
+
+        for function in STEPS:
+            for when in ("first", "after"):
+                request, client = self.accident(when, function, interrupt)
+                client.process.wait(60)
+                expected = "done_before" if function == SETTLE else "done"
+                same((self.run(request), self.calls(request)), (expected, 1), f"cancelled {when} {function}: then {expected}")
+
+    def nested(self):
+        request = self.request()
+        same(([self.start(request, NESTED="1").ended() for _ in range(2)], self.calls(request)), (["unknown"] * 2, 1),
+             "what a nested call declares does not apply to the outer one")
+
     def through_a_pooler(self):
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
@@ -351,7 +371,7 @@ class Once:
     # --- by chance ---------------------------------------------------------------------------------
 
     def by_chance(self, runs=int(os.environ.get("ONCE_RUNS", "40")), seed=int(os.environ.get("ONCE_SEED", "1")), at_once=4):
-        """Requests with up to three clients each, behind a network that cuts, delays and repeats; clients are killed and
+        """Requests with up to three clients each, behind a network that cuts, delays and repeats; clients are killed, cancelled and
         frozen, the server crashes, and somebody looks at what is left."""
         network = subprocess.Popen([f"{HERE}/mischief_proxy.py", f"{self.stage.host}/.s.PGSQL.{self.stage.port}", str(seed)],
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
@@ -366,18 +386,20 @@ class Once:
             clients = []
             for _ in range(draw.choice((1, 1, 2, 3))):
                 command = draw.choice(("true", "true", "exit 3", "exit 1"))
-                client = self.start(request, command, DATABASE=database, OBSERVE_AFTER=draw.choice(("2", "5", "300")))
+                client = self.start(request, command, DATABASE=database, OBSERVE_AFTER=draw.choice(("2", "5", "300")),
+                                    NESTED=draw.choice(("", "", "", "1")), POOL=draw.choice(("", "1")))
                 clients.append(client)
-                fate, moment = draw.choice(("", "", "kill", "freeze")), 0.8 * draw.random()
+                fate, moment = draw.choice(("", "", "kill", "freeze", "cancel")), 0.8 * draw.random()
+                client.may_be_mute = fate in ("kill", "cancel")
                 if fate:
                     over.wait(moment)
-                    client.signal(signal.SIGKILL if fate == "kill" else signal.SIGSTOP)
+                    client.signal({"kill": signal.SIGKILL, "freeze": signal.SIGSTOP, "cancel": signal.SIGINT}[fate])
                 if fate == "freeze":
                     over.wait(3 * draw.random() ** 2)
                     client.signal(signal.SIGCONT)
             with lock:
                 results.extend((request, client.ended(600)) for client in clients)
-                mute.extend(client.said() for client in clients if client.process.returncode != -signal.SIGKILL and not client.ended())
+                mute.extend(client.said() for client in clients if not client.may_be_mute and not client.ended())
 
         def work():
             while waiting:
@@ -433,7 +455,7 @@ class Once:
 SCENARIOS = ("outcomes", "halted", "eight_at_once", "answers_lost_late_and_twice", "an_answer_after_giving_up",
              "killed_at_every_step", "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends",
              "a_row_that_a_failover_lost", "a_failover_in_the_call", "extended_while_it_runs", "frozen", "cancelled",
-             "through_a_pooler", "by_chance")
+             "cancelled_at_every_step", "nested", "through_a_pooler", "by_chance")
 
 
 def query(server, statement, *values):
