@@ -28,8 +28,8 @@ def worker_of(queue):
 class Workplace:
     """Use as a context manager: leaving it ends every process. `until` waits for a condition, and says for what."""
 
-    def __init__(self, queue, address, log, until):
-        self.queue, self.worker, self.log, self.until, self.running = queue, worker_of(queue), log, until, []
+    def __init__(self, queue, address, log, until, release=None):
+        self.queue, self.worker, self.log, self.until, self.running = queue, worker_of(release or queue), log, until, []
         self.db = psycopg2.connect(**address)
         self.db.autocommit = True
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
@@ -73,14 +73,15 @@ class Workplace:
     def add(self, *jobs):
         self.do(self.worker, "add", *jobs)
 
-    def supervise(self):
-        """What the documentation tells a user to do, once the queue has its tables."""
+    def attach(self, program=PROGRAM):
         self.ask("CREATE EXTENSION IF NOT EXISTS ql3")
-        preset = self.queue.replace("_", "-")
-        self.do(PROGRAM, "attach", "--preset", preset, "--yes")
-        self.start(PROGRAM, "supervise", "--probe", f"{preset}={PROBE}")
-        # Before it looks for jobs it looks at the installation, which takes seconds on a machine that has much else to do.
-        self.until(lambda: " pass 1: " in self.said(), "the first pass")
+        self.do(program, "attach", "--preset", self.queue, "--yes")
+
+    def supervise(self, program=PROGRAM):
+        """What the documentation tells a user to do, once the queue has its tables."""
+        self.attach(program)
+        self.start(program, "supervise", "--probe", f"{self.queue}={PROBE}")
+        self.until(lambda: "supervising as" in self.said(), "the supervisor to start")
 
     def work(self, slots, *jobs):
         """A worker that has begun with these jobs."""
@@ -98,23 +99,24 @@ class Workplace:
         worker.wait()
         return self.now()
 
-    def found_running(self, number, age="0"):
-        """Until so many jobs were found to run, each after now, and as long after it began."""
+    def started(self, jobs, times=1):
+        """Waits until each job has started that often. Returns the PID of each job's first worker."""
+        query = "SELECT job, (array_agg(pid ORDER BY at))[1] FROM tries WHERE job = ANY(%s) GROUP BY job HAVING count(*) >= %s"
+        self.until(lambda: len(self.ask(query, list(jobs), times)) == len(jobs), f"start {times} of {jobs}")
+        return dict(self.ask(query, list(jobs), times))
+
+    def checked(self, after="0"):
+        """Waits until the supervisor has checked the workers, at least `after` from now."""
         now = self.now()
-        self.until(lambda: self.ask("SELECT count(DISTINCT id) FROM ql3.history WHERE note LIKE 'running%%' AND judged_at > %s"
-                                    " AND judged_at - lost_at > %s::interval", now, age)[0][0] >= number,
-                   f"{number} jobs that are found running")
+        self.until(lambda: self.ask("SELECT 1 FROM ql3.supervisors WHERE checked_at > %s + %s::interval", now, after),
+                   "a check of the workers")
 
     def waited(self, killed, jobs):
-        """Seconds from the kill until all of the jobs ran again; and the longest that one waited for ql3 until it was given back: from
-        when the preset's view had it, after 10 s, or from when a job that was found running was due for its next look."""
+        """Seconds from the kill until all of the jobs ran again, and until ql3 had requeued them."""
         return tuple(map(float, self.ask("""
             SELECT extract(epoch FROM (SELECT max(at) FROM tries WHERE job = ANY(%s)) - %s),
-                   coalesce(max(extract(epoch FROM gone.judged_at - greatest(%s, gone.lost_at + interval '10 s', seen.due))), 0)
-              FROM ql3.history AS gone LEFT JOIN LATERAL (
-                   SELECT max(judged_at + greatest(least((judged_at - lost_at) / 2, '10 s'), '1 s')) AS due
-                     FROM ql3.history WHERE id = gone.id AND lost_at = gone.lost_at AND note LIKE 'running%%') AS seen ON true
-             WHERE gone.verdict = 'not_running'""", list(jobs), killed, killed)[0]))
+                   coalesce(extract(epoch FROM max(judged_at) - %s), 0)
+              FROM ql3.history WHERE verdict = 'not_running'""", list(jobs), killed, killed)[0]))
 
     def finish(self):
         """The jobs may end; until none is left."""

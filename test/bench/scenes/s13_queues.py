@@ -1,6 +1,6 @@
 """S13: a worker of a real queue is killed; how long until its jobs run again, and how much of that is ours.
 
-Killed at the start of its jobs, and in the middle of long ones, which ql3 looks at every 10 s. The rest is the queue's own
+Killed at the start of its jobs, and in the middle of long ones. The rest is the queue's own
 delay before it starts again what was given back. --extra alone measures a queue without ql3 in place of this: a quarter of an hour.
 """
 import concurrent.futures
@@ -38,7 +38,7 @@ def killed(scene, queue, number, how):
         place.add(*LIVES)
         lives = place.work(len(DIES + 2 * LIVES), *LIVES)  # alone, a queue may start them twice
         if how == "middle":
-            place.found_running(len(DIES + LIVES), "30 s")
+            place.checked(after="20 s")
         at = place.kill(dies)
         place.begun(lives, DIES, limit=1800)
         again, own = place.waited(at, DIES)
@@ -63,5 +63,5 @@ def run(scene):
             again, own, twice = zip(*(each.result() for each in those))
             name = f"{queue}, killed {'at the start' if how == 'start' else 'in the middle'}"
             scene.add(several(f"{name}: until all run again", again, "s"))
-            scene.add(several(f"{name}: of that from due to given back", own, "s", ("<=", 2)))
+            scene.add(several(f"{name}: of that until requeued", own, "s", ("<=", 2)))
             scene.check(not any(twice), f"{name}: no living job was started twice", twice)

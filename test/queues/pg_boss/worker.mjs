@@ -2,6 +2,7 @@
 // work SLOTS        runs jobs; "own-pool" uses the application's pool
 // noop COUNT BATCH  adds and runs empty jobs, then exits
 // dead-letter       fails one job into a dead letter queue, and exits while a second is active
+// OWN_RECOVERY=1 enables the shortest heartbeats that pg-boss allows.
 import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
@@ -10,9 +11,11 @@ import * as library from "pg-boss";
 const [what, ...words] = process.argv.slice(2);
 const PgBoss = library.PgBoss ?? library.default;
 const identity = { application_name: `${os.hostname()}:${process.pid}` };
+const tuned = Boolean(process.env.OWN_RECOVERY);
 const pool = new pg.Pool(what === "own-pool" ? identity : {});
 const boss = new PgBoss({
   host: process.env.PGHOST,
+  ...(tuned ? { superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 } : {}),
   ...(PgBoss.prototype.getInstances ? {} : identity),
   ...(what === "own-pool" ? { db: { executeSql: (text, values) => pool.query(text, values) } } : {}),
 });
@@ -20,7 +23,7 @@ const boss = new PgBoss({
 boss.on("error", console.error);
 await boss.start();
 if (what === "add") {
-  await boss.createQueue("job");
+  if (!(await boss.getQueue("job"))) await boss.createQueue("job", tuned ? { heartbeatSeconds: 10 } : {});
   for (const job of words) await boss.send("job", { job });
   process.exit();
 } else if (what === "noop") {

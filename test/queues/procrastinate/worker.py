@@ -1,6 +1,7 @@
 """worker.py add JOB...: makes the queue's tables and puts jobs in.   worker.py work SLOTS: does them, so many at a time.
 worker.py noop COUNT: adds and runs empty jobs, then exits."""
 import asyncio
+import contextlib
 import os
 import socket
 import sys
@@ -24,8 +25,19 @@ async def noop():
     pass
 
 
+async def retry_stalled_jobs():
+    """Procrastinate's own recovery, enabled by OWN_RECOVERY=1."""
+    while True:
+        await asyncio.sleep(1)
+        for job in await app.job_manager.get_stalled_jobs(seconds_since_heartbeat=10):
+            with contextlib.suppress(procrastinate.exceptions.ConnectorException):  # another worker was first
+                await app.job_manager.retry_job(job)
+
+
 async def main():
     async with app.open_async():
+        if what == "work" and os.environ.get("OWN_RECOVERY"):
+            await asyncio.gather(retry_stalled_jobs(), app.run_worker_async(concurrency=int(words[0]), update_heartbeat_interval=3))
         if what == "work":
             await app.run_worker_async(concurrency=int(words[0]))
             return

@@ -26,8 +26,6 @@ type worker struct {
 	pool *pgxpool.Pool
 }
 
-func (worker) Timeout(*river.Job[job]) time.Duration { return -1 }
-
 func (w *worker) Work(ctx context.Context, j *river.Job[job]) error {
 	_, err := w.pool.Exec(ctx, "INSERT INTO tries VALUES ($1, $2)", j.Args.Job, os.Getpid())
 	for open := false; err == nil && !open; time.Sleep(200 * time.Millisecond) {
@@ -54,7 +52,14 @@ func main() {
 	}
 	workers := river.NewWorkers()
 	river.AddWorker(workers, &worker{pool: pool})
+	timeout := time.Hour
+	if os.Getenv("OWN_RECOVERY") != "" {
+		timeout = 90 * time.Second // River's rescuer, set just above the benchmark's longest job
+	}
 	client := must(river.NewClient(driver, &river.Config{
+		JobTimeout:           timeout,
+		RescueStuckJobsAfter: timeout,
+
 		ID:      fmt.Sprintf("%s:%d", must(os.Hostname()), os.Getpid()),
 		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: must(strconv.Atoi(os.Args[2]))}},
 		Workers: workers,

@@ -1,82 +1,86 @@
-"""Rounds with a real queue: one of its two workers is killed, the other frozen for a while.
+"""Fault injection with a real queue. In each round, one busy worker is killed and another is frozen.
 
-Each round has a database of its own, and ten play at once. ROUNDS=100 plays more than five, QL3_STRESS_SEED=N others.
+Five rounds run at once on a shared fleet, so a round starts only one process. ROUNDS=100 plays more than ten rounds with
+the newest release; each older release gets two. QL3_STRESS_SEED=N repeats a run's choices.
 """
 
-import concurrent.futures
+import collections
 import os
 import random
 import signal
 import sys
+import traceback
 from functools import partial
 
 import psycopg2
 
-from tap import ROOT, Throwaway, done, note, ok, until
+from tap import ROOT, Throwaway, done, note, ok, same, until
 
 sys.path.insert(0, f"{ROOT}/test/queues")
 from workplace import Workplace, worker_of  # noqa: E402
 
-ROUNDS = int(os.environ.get("ROUNDS", "5"))
+ROUNDS = int(os.environ.get("ROUNDS", "10"))
 SEED = int(os.environ.get("QL3_STRESS_SEED", random.randrange(1000000)))
+AT_ONCE = 5
 
 
-def play(place, chance):
-    """One round; what came of it."""
-    hers = [f"a{n}" for n in range(chance.randint(1, 4))]
-    his = [f"b{n}" for n in range(chance.randint(1, 4))]
-    place.add(*hers)
-    place.supervise()
-    dies = place.work(len(hers), *hers)
-    place.add(*his)
-    lives = place.work(len(hers + his), *his)
-    looked_at = chance.random() < 0.5
-    if looked_at:
-        place.found_running(len(hers + his))
-    killed = place.kill(dies)
-    # pg-boss looks for expired jobs once a minute, and leaves a look out that comes too soon after the dead worker's own.
-    place.begun(lives, hers, limit=300)
-    lives.send_signal(signal.SIGSTOP)
-    place.found_running(len(hers + his))
-    lives.send_signal(signal.SIGCONT)
+def play(place, fleet, numbers, chance):
+    """Plays these rounds together. `fleet` maps workers to their slots. Returns how often each job must have started."""
+    jobs = [f"{numbers[0]}.{n}" for n in range(sum(fleet.values()))]
+    place.add(*jobs)
+    workers = place.started(jobs)
+    chosen = chance.sample(list(fleet), 2 * len(numbers))
+    victims, frozen = chosen[::2], chosen[1::2]
+    for worker in frozen:
+        worker.send_signal(signal.SIGSTOP)
+    if chance.random() < 0.5:
+        place.checked()
+    for worker in victims:
+        place.kill(worker)
+        slots = fleet.pop(worker)
+        fleet[place.start(place.worker, "work", slots)] = slots
+    lost = [job for job in jobs if workers[job] in {worker.pid for worker in victims}]
+    place.started(lost, times=2)
+    for worker in frozen:
+        worker.send_signal(signal.SIGCONT)
     place.finish()
-    wanted = sorted([(job, pid) for job in hers for pid in (dies.pid, lives.pid)] + [(job, lives.pid) for job in his])
-    if place.tries() != wanted:
-        raise AssertionError(f"tried {place.tries()}\nwanted {wanted}")
-    again, own = place.waited(killed, hers)
-    return (f"{len(hers)} jobs of a worker killed {'in the middle' if looked_at else 'at their start'} ran again after {again:.1f} s, "
-            f"given back {own:.1f} s after they were due; {len(his)} of the frozen one started once")
+    place.ask("DELETE FROM gate")
+    return collections.Counter(jobs + lost)
 
 
-def rounds(queue):
+def campaign(place, release, count):
+    chance = random.Random(SEED)
+    place.add()
+    place.supervise()
+    sizes = [chance.randint(1, 3) for _ in range(2 * min(count, AT_ONCE))]
+    fleet = {place.start(place.worker, "work", slots): slots for slots in sizes}
+    wanted = collections.Counter()
+    for first in range(0, count, AT_ONCE):
+        numbers = range(count)[first:first + AT_ONCE]
+        wanted += play(place, fleet, numbers, chance)
+        same(collections.Counter(job for job, _ in place.tries()), wanted,
+             f"{release}, rounds {first + 1} to {numbers[-1] + 1}: killed jobs started twice, all others once")
+    # A wrongly requeued job could finish before a slot is free to start it again.
+    lost = sum(wanted.values()) - len(wanted)
+    same(place.ask("SELECT count(*) FROM ql3.history WHERE result = 'concluded'"), [(lost,)],
+         f"{release}: exactly the {lost} killed jobs of {len(wanted)} were requeued")
+
+
+def rounds(queue, older=()):
     """The whole test."""
-    if not worker_of(queue):
-        print(f"1..0 # SKIP no {queue}: its registry could not be reached")
-        sys.exit(0)
-    server = Throwaway(f"queue_{queue}", "max_connections=1000", "fsync=off")
+    server = Throwaway(f"queue_{queue}", "max_connections=300", "fsync=off")
     address = {"host": server.host, "port": server.port, "user": "postgres"}
-
-    def administer(statement):
-        admin = psycopg2.connect(**address, dbname="postgres")
-        admin.autocommit = True
-        admin.cursor().execute(statement)
-        admin.close()
-
-    def one(seed):
-        administer(f"CREATE DATABASE round_{seed}")
-        log = f"{server.dir}/{seed}.log"
-        try:
-            with Workplace(queue, {**address, "dbname": f"round_{seed}"}, log, partial(until, pause=0.25)) as place:
-                return True, play(place, random.Random(seed))
-        except Exception as error:  # pylint: disable=broad-except
-            with open(log, encoding="utf-8", errors="replace") as file:
-                return False, f"{type(error).__name__}: {error}\n{file.read()[-3000:]}"
-        finally:
-            administer(f"DROP DATABASE round_{seed} WITH (FORCE)")
-
-    seeds = range(SEED, SEED + ROUNDS)
-    note(f"{ROUNDS} rounds from seed {SEED} on")
-    with concurrent.futures.ThreadPoolExecutor(10) as pool:
-        for seed, (good, said) in zip(seeds, pool.map(one, seeds)):
-            ok(good, f"round {seed}: {said if good else ''}", said)
+    admin = psycopg2.connect(**address, dbname="postgres")
+    admin.autocommit = True
+    note(f"seed {SEED}")
+    for release in (queue, *older):
+        if not worker_of(release):
+            ok(True, f"{release} # SKIP not installed; run make tools")
+            continue
+        admin.cursor().execute(f"CREATE DATABASE {release}")
+        with Workplace(queue, {**address, "dbname": release}, f"{server.dir}/{release}.log", partial(until, pause=0.2), release) as place:
+            try:
+                campaign(place, release, ROUNDS if release == queue else 2)
+            except Exception:  # pylint: disable=broad-except
+                ok(False, release, traceback.format_exc() + place.said()[-3000:])
     done()
