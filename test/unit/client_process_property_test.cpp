@@ -23,7 +23,7 @@ class SimulatedHosts {
 
   void run() {
     for (int step = 0; step < 150 && !testing::Test::HasFailure(); ++step) {
-      now_ += 1ms * (1 + below(1500));
+      now_ += 1us * (1 + below(1'500'000));
       act(sites_[random_() % sites_.size()]);
       for (Site& site : sites_) {
         observe_clocks(site);
@@ -107,6 +107,7 @@ class SimulatedHosts {
   }
 
   void observe_clocks(Site& site) {
+    site.facts.uptime = now_ - site.booted;
     site.facts.now = now_ + site.offset;
     site.facts.clocks.observe(WallClocks::Source::host, site.facts.now, now_ - site.booted, 0ms);
     site.facts.clocks.observe(WallClocks::Source::database,

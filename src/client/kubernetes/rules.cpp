@@ -85,8 +85,8 @@ class PodCase {
     if (seen.unique || worker_.named_at) job.exit_slack = assumed_skew;
     if (pod == nullptr || !pod->accepted) return job;
     // The node accepted the pod after it was scheduled, which bounds how far its clock was ahead.
-    const Duration bound =
-        std::max(*pod->accepted - pod->scheduled, Duration()) + stamp_precision + cluster_.ahead;
+    const Duration bound = std::max(*pod->accepted - pod->scheduled, Duration()) + stamp_precision +
+                           cluster_.ahead + cluster_.database_error;
     const bool synchronized = pod->change_witnessed && seen.skew == Duration();
     job.ahead_max = synchronized ? bound : std::max(bound, job.ahead_max);
     return job;
@@ -157,11 +157,19 @@ class PodCase {
     PodSighting seen = describe(pod, match, space);
     Finding finding = judge_status(pod, space.container, timing(seen, &pod));
     if (finding.is == Is::unrelated) {
-      if (!pod.removed && !pod.terminal()) successors_.emplace(pod.name_space, pod.name);
+      if (!pod.removed && !pod.terminal()) {
+        successors_.emplace(pod.name_space, pod.name);
+        similar_pod_ = similar_pod_ || !timing(seen, &pod).began_later(pod.created);
+      }
     } else if (finding.is == Is::ended) {
       // A label is also on the pods that held it earlier, and an address stays on finished pods.
       const bool passed_on = match == Match::none || (seen.stopped && reference_.text != pod.name);
       if (passed_on && worker_.started_at && !held_name(seen)) finding.is = Is::unrelated;
+      // An exit that was already known before the job started proves nothing, however it is
+      // stamped.
+      if (worker_.started_at > seen.gone.value_or(seen.seen) + assumed_skew + seen.skew &&
+          seen.stopped)
+        finding.is = Is::unrelated;
     } else if (pod.removed) {
       finding = judge_missing(seen);
     } else if (finding.is == Is::alive && pod.not_ready && is_unreachable(pod.node)) {
@@ -357,6 +365,7 @@ class PodCase {
   std::set<std::pair<std::string, std::string>> successors_;
   // The namespaces whose pods are known up to the start of the job.
   std::set<std::string> complete_;
+  // A live pod that is no candidate, yet too close a match to call the worker absent.
   bool similar_pod_ = false;
   bool node_name_ = false;
   bool unreadable_candidate_ = false;

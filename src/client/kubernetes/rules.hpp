@@ -19,6 +19,7 @@ struct ClusterFacts {
   bool all_workers = false;
   // The database's clock at Clock::Time().
   UnixTime database_epoch{};
+  Duration database_error{};
   // How far the clock of the supervisor or of the API server is ahead of the database's.
   Duration ahead{};
   // The nodes that were read, by name. The empty name stands for all nodes together.

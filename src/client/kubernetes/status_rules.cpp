@@ -138,7 +138,7 @@ Finding judge_vanished(const Node& node, const std::string& name, UnixTime gone,
                    "node.kubernetes.io/out-of-service");
     case Node::State::deleted:
       return doubt(Is::unclear,
-                   "was deleted without reporting its exit: requeue the job manually, and start "
+                   "was deleted without reporting its exit: use ql3 requeue, and start "
                    "workers with ql3 run");
     case Node::State::forbidden:
       return doubt(Is::unclear, "cannot be read: grant get and list on nodes");

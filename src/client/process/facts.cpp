@@ -20,7 +20,10 @@ Sighting to_sighting(const ProcessSighting& seen) {
                                 {"pid", seen.pid},
                                 {"started", seen.started.count()},
                                 {"since", seen.since.count()},
-                                {"shared", seen.shared}};
+                                {"shared", seen.shared},
+                                {"surely_since", seen.surely_since.count()},
+                                {"job", seen.job.count()},
+                                {"seen_at", seen.seen_at.count()}};
   return {fmt::format("{}/{}/{}", seen.place.id(), seen.pid, seen.started.count()),
           lenient_dump(facts)};
 }
@@ -38,6 +41,9 @@ std::optional<ProcessSighting> process_sighting_of(const Sighting& sighting) {
     seen.started = Uptime(facts.at("started").get<std::int64_t>());
     seen.since = UnixTime(facts.at("since").get<std::int64_t>());
     facts.at("shared").get_to(seen.shared);
+    seen.surely_since = UnixTime(facts.at("surely_since").get<std::int64_t>());
+    seen.job = UnixTime(facts.at("job").get<std::int64_t>());
+    seen.seen_at = Uptime(facts.at("seen_at").get<std::int64_t>());
     return seen;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

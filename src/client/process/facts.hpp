@@ -49,6 +49,11 @@ struct ProcessSighting {
   UnixTime since{};
   // Whether a process in another namespace had the same PID.
   bool shared = false;
+  // The same as `since`, but by the clock that is furthest ahead.
+  UnixTime surely_since{};
+  // The job with this `started_at` already existed at `seen_at`, whatever any wall clock shows.
+  UnixTime job{};
+  Uptime seen_at{};
 };
 
 Sighting to_sighting(const ProcessSighting& seen);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,7 +23,7 @@ namespace {
 // The assumed distance to the database's clock when it cannot be measured.
 constexpr std::chrono::seconds unmeasured_clock_error{5};
 // How long surveys reuse a scan of /proc.
-constexpr std::chrono::seconds container_scan_age_max{5};
+constexpr std::chrono::seconds proc_scan_age_max{5};
 
 Uptime current_uptime() {
   return std::chrono::duration_cast<Uptime>(BootClock::now().time_since_epoch());
@@ -103,6 +104,7 @@ class ProcessWorkerProbe final : public WorkerProbe {
     const DatabaseTime time =
         how.time.value_or(DatabaseTime{host.now, before, unmeasured_clock_error});
     clocks_.observe(WallClocks::Source::database, time.database, time.boot, time.error);
+    host.uptime = before;
     host.clocks = clocks_;
     return host;
   }
@@ -126,6 +128,10 @@ class ProcessWorkerProbe final : public WorkerProbe {
         add_container_processes(worker, round, lookup.facts);
       }
       if (!std::exchange(round.namesakes_read, true)) read_namesakes(round);
+      if (wrapper_may_run(worker) && ruling.candidates.empty() &&
+          ruling.answer.verdict == Verdict::unknown) {
+        round.host.wrapper_tags = wrapper_tags();
+      }
       ruling = judge_process(worker, round.host, lookup.facts);
     }
     for (const ProcessSighting& seen : ruling.record) {
@@ -164,11 +170,21 @@ class ProcessWorkerProbe final : public WorkerProbe {
 
   std::shared_ptr<const ContainerPids> container_pids(bool fresh) {
     const std::lock_guard lock(mutex_);
-    if (fresh || !containers_ || BootClock::now() - scanned_ > container_scan_age_max) {
+    if (fresh || !containers_ || BootClock::now() - scanned_ > proc_scan_age_max) {
       scanned_ = BootClock::now();
       containers_ = std::make_shared<const ContainerPids>(read_container_pids());
     }
     return containers_;
+  }
+
+  // A tag never moves to another host, so an older scan is good evidence under a claim, too.
+  std::set<std::string> wrapper_tags() {
+    const std::lock_guard lock(mutex_);
+    if (BootClock::now() - tags_scanned_ > proc_scan_age_max) {
+      tags_ = read_wrapper_tags();
+      tags_scanned_ = BootClock::now();
+    }
+    return tags_;
   }
 
   void read_namesakes(Round& round) const {
@@ -185,6 +201,8 @@ class ProcessWorkerProbe final : public WorkerProbe {
   WallClocks clocks_;
   std::shared_ptr<const ContainerPids> containers_;
   Clock::Time scanned_;
+  std::set<std::string> tags_;
+  Clock::Time tags_scanned_;
   ExitWatch exits_;
 };
 

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <csignal>
 #include <filesystem>
+#include <sstream>
 #include <string_view>
 #include <vector>
 
@@ -51,6 +52,17 @@ std::vector<std::int64_t> proc_numbers(std::string_view line) {
     at = line.find_first_not_of(" \t", line.find_first_of(" \t", at));
   }
   return numbers;
+}
+
+std::vector<std::string> list_proc_pids(std::error_code& error) {
+  std::vector<std::string> names;
+  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    if (name.find_first_not_of("0123456789") != std::string::npos) continue;
+    names.push_back(name);
+  }
+  return names;
 }
 
 }  // namespace
@@ -114,10 +126,7 @@ ContainerPids read_container_pids() {
   ContainerPids result;
   result.complete = access("/proc/1/status", R_OK) == 0;
   std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
-    const std::string name = entry->path().filename();
-    if (name.find_first_not_of("0123456789") != std::string::npos) continue;
+  for (const std::string& name : list_proc_pids(error)) {
     const ProcFile status = read_proc_file(fmt::format("/proc/{}/status", name));
     if (status.error != 0 && status.error != ENOENT && status.error != ESRCH) {
       result.complete = false;
@@ -129,6 +138,19 @@ ContainerPids read_container_pids() {
   }
   if (error) result.complete = false;
   return result;
+}
+
+std::set<std::string> read_wrapper_tags() {
+  constexpr std::string_view variable = "PGAPPNAME=";
+  std::set<std::string> tags;
+  std::error_code ignored;
+  for (const std::string& name : list_proc_pids(ignored)) {
+    std::istringstream environment(read_proc_file(fmt::format("/proc/{}/environ", name)).text);
+    for (std::string entry; std::getline(environment, entry, '\0');) {
+      if (entry.starts_with(variable)) tags.insert(entry.substr(variable.size()));
+    }
+  }
+  return tags;
 }
 
 }  // namespace ql3

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/process/facts.hpp"
@@ -34,5 +35,8 @@ struct ContainerPids {
 };
 
 ContainerPids read_container_pids();
+
+// The tags that `ql3 run` has put into the environment of the processes that this one may inspect.
+std::set<std::string> read_wrapper_tags();
 
 }  // namespace ql3

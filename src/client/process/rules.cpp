@@ -18,7 +18,7 @@ constexpr char process_identity_advice[] =
 
 // A PID is practically never reused this quickly within one namespace. An imprecise `started_at`
 // is the more likely explanation.
-constexpr std::chrono::seconds pid_reuse_min{1};
+constexpr std::chrono::seconds pid_reuse_min{2};
 
 // Whether the worker's stated identity places it in a namespace that is visible from here.
 bool states_visible_namespace(const Worker& worker, const ProcessPlace& here) {
@@ -57,13 +57,16 @@ class ProcessCase {
       const ProcessSighting* const known = sighting_of(process);
       shared = shared || (known != nullptr && known->shared);
       if (known != nullptr && known->since <= job_time_) continue;
-      ruling.record.push_back(
-          {here_, process.pid, process.started, earliest(process.started), shared});
+      ruling.record.push_back({here_, process.pid, process.started, earliest(process.started),
+                               shared, host_.clocks.latest(process.started), job_time_,
+                               host_.uptime});
     }
     if (!stated_ && (shared || ruling.candidates.front().in_container)) {
       ruling.answer =
           unverifiable_worker(fmt::format("a container has a process {} that may be the worker: {}",
                                           worker_.pid, process_identity_advice));
+    } else if (may_belong_to_predecessor(ruling.candidates.front())) {
+      ruling.answer = doubtful_age();
     } else if (ruling.candidates.front().suspended && worker_.incarnation_state == "expired") {
       // `ql3 run` never resumes a worker whose lease has expired, so this is no sign of life.
       ruling.answer = no_answer(fmt::format("process {} is frozen by ql3 run", worker_.pid));
@@ -81,7 +84,19 @@ class ProcessCase {
   UnixTime earliest(Uptime uptime) const { return host_.clocks.earliest(uptime, job_time_); }
 
   // Whether the job started before this host booted, or before this container started.
-  bool job_predates_place() const { return earliest(here_.created) > job_time_; }
+  bool job_predates_place() const {
+    return job_seen_before(here_.created) || earliest(here_.created) > job_time_;
+  }
+
+  bool job_seen_before(Uptime uptime) const {
+    // A time in whole seconds does not tell two jobs apart.
+    if (job_time_ % std::chrono::seconds(1) == UnixTime::zero()) return false;
+    return std::any_of(pid_.sightings.begin(), pid_.sightings.end(),
+                       [&](const ProcessSighting& seen) {
+                         return seen.job == job_time_ && seen.place.boot_id == here_.boot_id &&
+                                seen.seen_at < uptime;
+                       });
+  }
 
   bool states_other_place() const {
     if (stated_) return false;
@@ -104,8 +119,24 @@ class ProcessCase {
     return nullptr;
   }
 
+  bool is_ruled_out(const LiveProcess& process) const {
+    return is_system_process(process) || states_other_place() || job_seen_before(process.started);
+  }
+
+  // Whether the clocks disagree on which of two successive processes took the job.
+  bool may_belong_to_predecessor(const LiveProcess& process) const {
+    const ProcessSighting* const known = sighting_of(process);
+    const UnixTime since =
+        known != nullptr ? known->surely_since : host_.clocks.latest(process.started);
+    return job_time_ < since && std::any_of(pid_.sightings.begin(), pid_.sightings.end(),
+                                            [&](const ProcessSighting& seen) {
+                                              return seen.started != process.started &&
+                                                     concerns_job(seen);
+                                            });
+  }
+
   bool may_be_worker(const LiveProcess& process) const {
-    if (is_system_process(process) || states_other_place()) return false;
+    if (is_ruled_out(process)) return false;
     const ProcessSighting* const known = sighting_of(process);
     return (known != nullptr && known->since <= job_time_) ||
            earliest(process.started) <= job_time_;
@@ -129,7 +160,9 @@ class ProcessCase {
 
   // Whether a sighting in another place can be from before a reboot or a container restart.
   bool is_from_predecessor(const ProcessSighting& seen) const {
-    if (seen.place.host != here_.host || seen.since >= earliest(here_.created)) return false;
+    const bool older = seen.place.boot_id == here_.boot_id ? seen.started < here_.created
+                                                           : seen.since < earliest(here_.created);
+    if (seen.place.host != here_.host || !older) return false;
     if (here_.whole_host()) return seen.place.machine == here_.machine;
     return !seen.place.whole_host();
   }
@@ -159,7 +192,7 @@ class ProcessCase {
 
   // Whether a process that appears to be younger than the job may be its worker after all.
   bool age_is_doubtful(const LiveProcess& process) const {
-    if (is_system_process(process) || states_other_place()) return false;
+    if (is_ruled_out(process)) return false;
     // The clock was stepped while no supervisor was watching.
     if (process.existed_at && *process.existed_at + clock_stamp_lag <= job_time_ &&
         job_time_ <= host_.now) {
@@ -167,6 +200,12 @@ class ProcessCase {
     }
     if (job_predates_place() || seen_here()) return false;
     return earliest(process.started) <= job_time_ + pid_reuse_min;
+  }
+
+  ProbeAnswer doubtful_age() const {
+    return unverifiable_worker(fmt::format(
+        "process {} may have started before or after the job: check the clocks and started_at",
+        worker_.pid));
   }
 
   ProbeAnswer without_candidate() const {
@@ -177,16 +216,19 @@ class ProcessCase {
       return no_answer(fmt::format("no right to see {}: mount /proc without hidepid", what));
     }
     for (const LiveProcess& process : pid_.processes) {
-      if (!age_is_doubtful(process)) continue;
-      return unverifiable_worker(fmt::format(
-          "process {} may have started before or after the job: check the clocks and started_at",
-          worker_.pid));
+      if (age_is_doubtful(process)) return doubtful_age();
     }
     if (stated_) return dead();
     if (may_run_elsewhere()) {
       return unverifiable_worker(
           fmt::format("another host or container named {} may still be running: {}", worker_.host,
                       process_identity_advice));
+    }
+    if (wrapper_may_run(worker_) && !seen_anywhere() &&
+        !host_.wrapper_tags.contains(worker_.incarnation)) {
+      return no_answer(fmt::format(
+          "process {} was never seen here, and its ql3 run may be on another host named {}",
+          worker_.pid, worker_.host));
     }
     if (needs_sighting() && !seen_anywhere()) {
       return unverifiable_worker(
@@ -196,7 +238,7 @@ class ProcessCase {
     if (!here_.whole_host() && job_predates_place() && !seen_here() && host_.namesakes.empty()) {
       return unverifiable_worker(
           "the job is older than this container, and no supervisor is known from an earlier one: "
-          "requeue it manually if that container is gone");
+          "use ql3 requeue if that container is gone");
     }
     return dead();
   }
@@ -232,7 +274,7 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   if (worker.host.empty() || worker.pid <= 0 || !worker.started_at) {
     ProbeAnswer answer = unverifiable_worker(
         "the job doesn't say which process works on it: name the worker HOST:PID, or start it with "
-        "ql3 run (docs/queues.md#stuck-already)");
+        "ql3 run (docs/queues.md#jobs-without-a-recorded-worker)");
     if (!local) answer.host = worker.host;
     return answer;
   }
@@ -262,6 +304,10 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
 
 ProcessRuling judge_process(const Worker& worker, const HostFacts& host, const PidFacts& pid) {
   return ProcessCase(worker, host, pid).decide();
+}
+
+bool wrapper_may_run(const Worker& worker) {
+  return worker.incarnation_state == "running" || worker.incarnation_state == "lapsed";
 }
 
 bool is_exit_of_identified_process(const ProbeAnswer& answer) {

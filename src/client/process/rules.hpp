@@ -2,6 +2,8 @@
 #pragma once
 
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "client/probe.hpp"
@@ -21,8 +23,11 @@ struct HostFacts {
   // `process:container`: the operator asserts that workers share their supervisor's container.
   bool same_container = false;
   UnixTime now{};  // by the clock of this host
+  Uptime uptime{};
   WallClocks clocks;
   std::vector<Namesake> namesakes;
+  // The tags of `ql3 run` that visible processes carry. Needed only if wrapper_may_run().
+  std::set<std::string> wrapper_tags;
 };
 
 struct PidFacts {
@@ -45,6 +50,9 @@ struct ProcessRuling {
 std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const HostFacts& host);
 
 ProcessRuling judge_process(const Worker& worker, const HostFacts& host, const PidFacts& pid);
+
+// Whether the worker was started by a `ql3 run` that has not been released.
+bool wrapper_may_run(const Worker& worker);
 
 // Whether a not_running answer concerns a process that was seen alive or that stated its
 // namespace, as opposed to one that was matched by host name alone.

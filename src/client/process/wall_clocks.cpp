@@ -1,6 +1,7 @@
 #include "client/process/wall_clocks.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 namespace ql3 {
@@ -42,6 +43,13 @@ UnixTime WallClocks::earliest(Uptime uptime, UnixTime stamp) const {
   }
   // A stamp that is in the future on every clock rules nothing out.
   return result.value_or(stamp);
+}
+
+UnixTime WallClocks::latest(Uptime uptime) const {
+  std::map<Source, UnixTime> times;
+  for (const Setting& setting : settings_)
+    times[setting.source] = uptime + setting.offset - setting.error;
+  return std::max(times[Source::host], times[Source::database]);
 }
 
 }  // namespace ql3

@@ -21,6 +21,9 @@ class WallClocks {
   // Something that began at `uptime` did not exist at `stamp` if the result is later than that.
   UnixTime earliest(Uptime uptime, UnixTime stamp) const;
 
+  // The latest time at which `uptime` falls on the clocks as they are now.
+  UnixTime latest(Uptime uptime) const;
+
  private:
   // A clock between two steps.
   struct Setting {
