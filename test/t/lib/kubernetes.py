@@ -1,19 +1,15 @@
-"""An API server of Kubernetes with pods only, as its documentation describes it: enough for kubectl and for a probe."""
+"""A stand-in for the Kubernetes API server, for transport faults. Deployments are tested against the real one (kube_cluster.py)."""
 
 import base64
 import json
+import queue
 import ssl
+import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
 TOKEN = "a-token"
-DISCOVERY = {
-    "/api": {"kind": "APIVersions", "versions": ["v1"]},
-    "/apis": {"kind": "APIGroupList", "apiVersion": "v1", "groups": []},
-    "/api/v1": {"kind": "APIResourceList", "groupVersion": "v1", "resources": [
-        {"name": "pods", "singularName": "", "namespaced": True, "kind": "Pod", "shortNames": ["po"], "verbs": ["get", "list"]}]},
-}
 
 
 def pod(name, phase="Running", *, created="2026-01-01T00:00:00Z", labels=None, ending=None, **containers):
@@ -29,7 +25,8 @@ def pod(name, phase="Running", *, created="2026-01-01T00:00:00Z", labels=None, e
 
 
 class Kubernetes(ThreadingHTTPServer):
-    """`pods` by namespace. `refuse` is a function of the query that returns a status to answer, or nothing."""
+    """`pods` by namespace. `refuse` is a function of the query that returns a status to answer, or nothing.
+    A watch delivers the bytes that are put into `events`, and ends at None."""
 
     daemon_threads = True
 
@@ -39,9 +36,15 @@ class Kubernetes(ThreadingHTTPServer):
         context.load_cert_chain(f"{certificate}.pem", f"{certificate}.key")
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.pods, self.asked = {}, []
+        self.events = queue.Queue()
+        self.watches = 0
         self.refuse = lambda query: None
         self.url = f"https://localhost:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def handle_error(self, request, client_address):
+        if not isinstance(sys.exc_info()[1], OSError):  # a client may hang up at any time
+            super().handle_error(request, client_address)
 
 
 class Answer(BaseHTTPRequestHandler):
@@ -61,13 +64,20 @@ class Answer(BaseHTTPRequestHandler):
     def fail(self, status, reason):
         self.say(status, {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "message": reason, "code": status})
 
+    def stream(self):
+        events = self.server.events = queue.Queue()
+        self.server.watches += 1
+        self.send_response(200)
+        self.send_header("Connection", "close")
+        self.end_headers()
+        for data in iter(events.get, None):
+            self.wfile.write(data)
+
     def do_GET(self):
         url = urlsplit(self.path)
         query = {name: values[0] for name, values in parse_qs(url.query).items()}
         if self.headers.get("Authorization") != f"Bearer {TOKEN}":
             return self.fail(401, "Unauthorized")
-        if url.path in DISCOVERY:
-            return self.say(200, DISCOVERY[url.path])
         parts = url.path.split("/")
         if parts[1:4] != ["api", "v1", "namespaces"] or parts[5:] != ["pods"]:
             return self.fail(404, "NotFound")
@@ -75,7 +85,11 @@ class Answer(BaseHTTPRequestHandler):
         refused = self.server.refuse(query)
         if refused:
             return self.fail(refused, "Refused")
+        if "watch" in query:
+            return self.stream()
         pods = self.server.pods.get(parts[4], [])
+        if "fieldSelector" in query:
+            pods = [one for one in pods if query["fieldSelector"] == "metadata.name=" + one["metadata"]["name"]]
         first = int(base64.b64decode(query["continue"])) if query.get("continue") else 0
         end = first + int(query.get("limit") or len(pods))
         more = {"continue": base64.b64encode(b"%d" % end).decode(), "remainingItemCount": len(pods) - end} if end < len(pods) else {}
