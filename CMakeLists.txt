@@ -21,7 +21,7 @@ option(QL3_UNITY "compile the sources in a few large units (requires Python)" ON
 include(GNUInstallDirs)
 find_package(Python3 COMPONENTS Interpreter)
 find_package(PostgreSQL REQUIRED)
-find_package(Boost 1.74 REQUIRED)
+find_package(Boost 1.74 REQUIRED CONFIG)
 find_package(Threads REQUIRED)
 find_package(CURL 7.74 REQUIRED)
 find_package(OpenSSL REQUIRED)
