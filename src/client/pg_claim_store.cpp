@@ -11,7 +11,7 @@ constexpr char renew_statement[] =
     "SELECT ordinal, kind, id, result FROM ql3.ql3_renew_page($1::text, $2::uuid, $3::text[],"
     " $4::text[], $5::bigint[], $6::interval)";
 
-constexpr char settle_statement[] =
+constexpr char settle_page_statement[] =
     "SELECT ordinal, kind, id, result FROM ql3.ql3_settle_page($1::text, $2::uuid, $3::text[],"
     " $4::text[], $5::bigint[], $6::text[], $7::interval[], $8::text[],"
     " $9::text[])";
@@ -106,7 +106,8 @@ std::vector<Settled> PgClaimStore::settle_page(const Holder& holder,
       column(settlements, [](const Settlement& one) { return unless_empty(one.note); }));
   parameters.push_back(
       column(settlements, [](const Settlement& one) { return unless_empty(one.next_owner); }));
-  return page_words(connection_.query(settle_statement, parameters, limit), settlements, known);
+  return page_words(connection_.query(settle_page_statement, parameters, limit), settlements,
+                    known);
 }
 
 std::vector<Concluded> PgClaimStore::conclude_page(const Holder& holder,
