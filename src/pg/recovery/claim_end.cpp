@@ -122,7 +122,7 @@ void listings_of(const bounded<const locked_control*>& claims, const source* fro
   bounded<wanted_row> wanted;
   for (const locked_control* each : claims) wanted.push_back({each->id, each->lost_at, false, {}});
   // Whether the incident is still the one handed out is asked of now, whatever snapshot the caller keeps.
-  reader.look_up(wanted.data(), static_cast<int>(wanted.size()), sight::latest);
+  reader.look_up_bare(wanted.data(), static_cast<int>(wanted.size()), sight::latest);
   if (reader.is_blind()) {
     warn_blind(*from, reader.why());
     return;

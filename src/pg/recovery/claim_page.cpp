@@ -5,9 +5,9 @@
 #include "core/next_owner.hpp"
 #include "pg/recovery/cursors.hpp"
 #include "pg/recovery/history.hpp"
-#include "pg/server/locks.hpp"
 #include "pg/server/memory.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/key_range.hpp"
 
 namespace ql3::pg {
 
@@ -188,7 +188,7 @@ bool claim_page::take_listed(int reader, int need, walk which, int row_budget) {
   int rows_left = row_budget;
   int contended = 0;
   bool wrapped = false;
-  int limit = std::clamp(need, 32, page_rows_max);
+  int limit = std::clamp(need, 16, page_rows_max);
   while (static_cast<int>(taken_.size()) < goal && rows_left > 0) {
     candidates chosen;
     bool ended = false;
@@ -235,13 +235,18 @@ void claim_page::sort_out(int reader, const listed_rows& chunk, int need, place&
                           bool& all_seen) {
   std::string_view const kind = readers_[reader].from().kind;
   instant const clock = clock_now();
-  for (const facts& row : chunk) {
+  bounded<target_name> leading;
+  for (const facts& row : chunk)
+    if (static_cast<int>(leading.size()) < need) leading.push_back({kind, row.id});
+  bounded<bool> const absent = absent_keys(controls(), leading);
+  for (std::size_t at = 0; at < chunk.size(); ++at) {
+    const facts& row = chunk[at];
     if (static_cast<int>(chosen.size()) == need) return;
     check_for_interrupts();
     // A row from the future must not carry discovery past everything that comes before it.
     if (row.lost_at <= statement_time()) reached = place::of(row.lost_at, row.id);
     if (is_taken(reader, row.id)) continue;
-    seen_control const seen = peek(kind, row.id);
+    seen_control const seen = at < absent.size() && absent[at] ? seen_control{} : peek(kind, row.id);
     if (seen.is_changing) continue;
     bool const same = seen.row && seen.row->is_incident_of(row);
     if (seen.row && !may_take(*seen.row, clock, !same)) continue;
@@ -253,19 +258,22 @@ void claim_page::sort_out(int reader, const listed_rows& chunk, int need, place&
 
 void claim_page::lock_candidates(int reader, candidates& chosen) {
   const source& from = readers_[reader].from();
+  bounded<const facts*> fresh;
+  for (const candidate& each : chosen)
+    if (each.fresh) fresh.push_back(&each.now);
+  bounded<bool> inserted;
+  if (!fresh.empty()) {
+    stamp_once();
+    inserted = insert_claimed(from.kind, fresh, stamp_, *next_version(0, from.version_floor, timeline_));
+    // A prune since our first look may have removed a row and raised the floor above its version.
+    floors_[reader] = std::max(floors_[reader], current_floor(from.kind));
+  }
   candidates locked;
+  std::size_t next_fresh = 0;
   for (candidate& each : chosen) {
     check_for_interrupts();
     if (each.fresh) {
-      brief_lock key(lock_space::target, lock_key(from.kind, each.now.id));
-      if (!key.held()) continue;
-      // Under the lock nobody else can be between this look and the insert.
-      if (peek(from.kind, each.now.id).is_absent()) {
-        stamp_once();
-        each.row = insert_claimed(from.kind, each.now, stamp_, *next_version(0, from.version_floor, timeline_));
-        locked.push_back(each);
-      }
-      key.release();
+      if (inserted[next_fresh++]) locked.push_back(each);
       continue;
     }
     std::optional<locked_control> row = lock_if_free(from.kind, each.now.id);
@@ -276,12 +284,6 @@ void claim_page::lock_candidates(int reader, candidates& chosen) {
     each.before = *row;
     each.row = row->row;
     locked.push_back(each);
-  }
-  // A prune since our first look may have removed a row and raised the floor above its version.
-  for (const candidate& each : locked) {
-    if (!each.fresh) continue;
-    floors_[reader] = std::max(floors_[reader], current_floor(from.kind));
-    break;
   }
   chosen = locked;
 }
@@ -297,7 +299,7 @@ int claim_page::verify(int reader, candidates& locked) {
     const candidate& one = locked[at];
     if (from.is_blind() || !wanted[at].listed) {
       // A blind source says nothing about its targets: known ones keep their state.
-      if (one.fresh) delete_control(one.row);
+      if (one.fresh) delete_control(inserted_row(from.from().kind, one.now.id));
       else if (!from.is_blind()) mark_left(one.before, clock_now());
       continue;
     }
@@ -317,7 +319,7 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
     target.rewrite = !now.same_incident(one.now.run_id, one.now.status, one.now.lost_at) ||
                      now.created_at != one.now.created_at || floors_[reader] != from.version_floor;
     std::optional<std::int64_t> const first = first_version(reader);
-    if (!first) return delete_control(one.row);
+    if (!first) return delete_control(inserted_row(from.kind, now.id));
     target.version = *first;
     taken_.push_back(target);
     return;
@@ -374,7 +376,7 @@ void claim_page::drop_blind(int reader) {
   bounded<taken_target> others;
   for (const taken_target& each : taken_) {
     if (each.reader != reader) others.push_back(each);
-    else if (each.fresh) delete_control(each.row);
+    else if (each.fresh) delete_control(inserted_row(reader_of(each).from().kind, each.now.id));
   }
   taken_ = others;
 }
@@ -387,9 +389,12 @@ void claim_page::write_known() {
     stamp_.claimed_at = clock_now();
     stamp_.expires_at = first_expiry(stamp_.claimed_at, request_.lease);
   }
-  for (const taken_target& each : taken_)
-    if (!each.fresh || each.rewrite || drifted)
-      update_claimed(each.row, readers_[each.reader].from().kind, each.now, stamp_, each.version, each.failure_count);
+  for (const taken_target& each : taken_) {
+    if (each.fresh && !each.rewrite && !drifted) continue;
+    std::string_view const kind = reader_of(each).from().kind;
+    HeapTuple const row = each.fresh ? inserted_row(kind, each.now.id) : each.row;
+    update_claimed(row, kind, each.now, stamp_, each.version, each.failure_count);
+  }
 }
 
 }  // namespace ql3::pg

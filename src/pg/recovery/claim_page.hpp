@@ -14,7 +14,7 @@ namespace ql3::pg {
 struct taken_target {
   int reader;     // index of its source's reader
   facts now;      // as verified after the lock
-  HeapTuple row;  // its control row, as locked or inserted
+  HeapTuple row;  // its control row, as locked; nullptr if fresh
   bool fresh;     // inserted by this call
   bool rewrite;   // fresh, but inserted with facts or times that are no longer right
   std::int64_t version;

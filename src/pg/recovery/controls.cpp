@@ -1,13 +1,19 @@
 #include "pg/recovery/controls.hpp"
 
+#include <algorithm>
+
 #include "pg/recovery/cursors.hpp"
 #include "pg/server/locks.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/key_range.hpp"
 #include "pg/table/row.hpp"
 
 namespace ql3::pg {
 
 namespace {
+
+// Each job of a multi-row insert takes a slot in the shared lock table, which by default has 64 per session.
+constexpr std::size_t insert_group_max = 32;
 
 void clear_claim(changes& to) {
   for (int column : {control_owner, control_token_digest, control_claimed_at, control_expires_at, control_claim_mark})
@@ -95,7 +101,7 @@ bounded<std::optional<locked_control>> look_at(const bounded<target_name>& names
   auto const count = static_cast<int>(names.size());
   Snapshot const latest = latest_snapshot();
   HeapTuple found[page_size_max];
-  table.find_all(latest, names.data(), count, found);
+  find_batch(table, latest, names, found);
   release_snapshot(latest);
   if (IsolationUsesXactSnapshot()) {
     Snapshot const own = fresh_snapshot();
@@ -135,13 +141,42 @@ std::optional<locked_control> read_control(std::string_view kind, std::string_vi
   return row == nullptr ? std::nullopt : std::optional(read_locked(row));
 }
 
-HeapTuple insert_claimed(std::string_view kind, const facts& now, const claim_stamp& stamp, std::int64_t version) {
-  changes to = new_row(kind, now.id);
-  set_facts(to, now, stamp.observed_at);
-  set_claim(to, stamp, version, 0);
-  HeapTuple const row = controls().insert(to);
-  note_due(kind, stamp.expires_at);
-  return row;
+bounded<bool> insert_claimed(std::string_view kind, const bounded<const facts*>& jobs, const claim_stamp& stamp,
+                             std::int64_t version) {
+  changes common = new_row(kind, "");
+  set_claim(common, stamp, version, 0);
+  bounded<bool> inserted(jobs.size(), false);
+  for (std::size_t first = 0; first < jobs.size(); first += insert_group_max) {
+    check_for_interrupts();
+    std::size_t const count = std::min(insert_group_max, jobs.size() - first);
+    std::optional<brief_lock> locks[insert_group_max];
+    bounded<target_name> names;
+    for (std::size_t at = 0; at < count; ++at) {
+      names.push_back({kind, jobs[first + at]->id});
+      locks[at].emplace(lock_space::target, lock_key(kind, names[at].id));
+    }
+    // Under a job's lock, no other session can be between this check and its insert.
+    bounded<bool> const absent = absent_keys(controls(), names);
+    boost::container::static_vector<changes, insert_group_max> new_rows;
+    for (std::size_t at = 0; at < count; ++at) {
+      if (!locks[at]->held() || !(absent[at] || peek(kind, names[at].id).is_absent())) continue;
+      new_rows.push_back(common);
+      set_facts(new_rows.back().text(control_id, names[at].id), *jobs[first + at], stamp.observed_at);
+      inserted[first + at] = true;
+    }
+    if (!new_rows.empty()) {
+      controls().insert_all(new_rows.data(), static_cast<int>(new_rows.size()));
+      note_due(kind, stamp.expires_at);
+    }
+    for (std::size_t at = 0; at < count; ++at) locks[at]->release();
+  }
+  return inserted;
+}
+
+HeapTuple inserted_row(std::string_view kind, std::string_view id) {
+  std::optional<locked_control> const found = read_control(kind, id);
+  if (!found) throw error(sqlstate::internal_error, "a control row that this call inserted is missing");
+  return found->row;
 }
 
 void update_claimed(HeapTuple row, std::string_view kind, const facts& now, const claim_stamp& stamp,

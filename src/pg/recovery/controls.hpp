@@ -113,8 +113,12 @@ struct claim_stamp {
   instant expires_at;
   std::int64_t mark;
 };
-// Answers the row, for update_claimed() or delete_control().
-HeapTuple insert_claimed(std::string_view kind, const facts& now, const claim_stamp& stamp, std::int64_t version);
+// Inserts claimed rows for jobs that have none, and returns for which. It skips a job whose row another session has
+// inserted or is inserting, and never waits.
+bounded<bool> insert_claimed(std::string_view kind, const bounded<const facts*>& jobs, const claim_stamp& stamp,
+                             std::int64_t version);
+// A row that insert_claimed() wrote in this call, for update_claimed() or delete_control().
+HeapTuple inserted_row(std::string_view kind, std::string_view id);
 void update_claimed(HeapTuple row, std::string_view kind, const facts& now, const claim_stamp& stamp,
                     std::int64_t version, std::int32_t failure_count);
 // For a row that this transaction inserted or locked.

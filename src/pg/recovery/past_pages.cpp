@@ -5,6 +5,7 @@
 #include "pg/recovery/cursors.hpp"
 #include "pg/server/values.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/key_range.hpp"
 
 namespace ql3::pg {
 
@@ -18,21 +19,18 @@ constinit statement select_page{
     "SELECT owner, page_size, kinds, target_kinds, target_ids FROM ql3.recovery_pages WHERE token_digest = $1",
     BYTEAOID};
 
-constinit statement insert_page{
-    "INSERT INTO ql3.recovery_pages (token_digest, owner, page_size, kinds, claimed_at, forget_after, target_kinds,"
-    "  target_ids, cursor_kinds, cursor_lost_at, cursor_ids)"
-    " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
-    BYTEAOID,
-    TEXTOID,
-    INT4OID,
-    TEXTARRAYOID,
-    TIMESTAMPTZOID,
-    TIMESTAMPTZOID,
-    TEXTARRAYOID,
-    TEXTARRAYOID,
-    TEXTARRAYOID,
-    timestamptz_array,
-    TEXTARRAYOID};
+// clang-format off
+enum batch_column : int {
+  batch_token_digest = 1, batch_owner, batch_page_size, batch_kinds, batch_claimed_at, batch_forget_after,
+  batch_over_seen_at, batch_target_kinds, batch_target_ids, batch_cursor_kinds, batch_cursor_lost_at, batch_cursor_ids,
+  batch_protocol, batch_columns_end
+};
+constexpr const char* batch_column_names[] = {
+    "token_digest", "owner", "page_size", "kinds", "claimed_at", "forget_after", "over_seen_at", "target_kinds",
+    "target_ids", "cursor_kinds", "cursor_lost_at", "cursor_ids", "protocol"};
+// clang-format on
+constexpr own_table::description batch_table{"recovery_pages", "recovery_pages_pkey", batch_column_names,
+                                             batch_columns_end - 1, 1};
 
 constinit statement oldest_pages{
     "SELECT token_digest, target_kinds, target_ids, over_seen_at, forget_after FROM ql3.recovery_pages"
@@ -52,10 +50,18 @@ constinit statement newest_cursors{
 // Is any target of the page still held under its token?
 bool is_held(const unsigned char* token_digest, const bounded<std::string_view>& kinds,
              const bounded<std::string_view>& ids, instant clock) {
-  for (std::size_t at = 0; at < ids.size(); ++at) {
-    std::optional<locked_control> const row = read_control(kinds[at], ids[at]);
-    if (row && row->control.st == state::claimed && same_digest(row->token_digest, token_digest) &&
-        claim_is_valid(clock, row->control.expires_at))
+  bounded<target_name> names;
+  for (std::size_t at = 0; at < ids.size(); ++at) names.push_back({kinds[at], ids[at]});
+  own_table& table = controls();
+  HeapTuple found[page_size_max];
+  Snapshot const snapshot = fresh_snapshot();
+  find_batch(table, snapshot, names, found);
+  release_snapshot(snapshot);
+  for (std::size_t at = 0; at < names.size(); ++at) {
+    if (found[at] == nullptr) continue;
+    locked_control const row = read_locked(found[at]);
+    if (row.control.st == state::claimed && same_digest(row.token_digest, token_digest) &&
+        claim_is_valid(clock, row.control.expires_at))
       return true;
   }
   return false;
@@ -93,18 +99,19 @@ void remember_page(const claim_request& request, const std::optional<bounded<std
     cursor_ids.push_back(keep_text(reached.id_text()));
     cursor_times.push_back(reached.lost_at);
   }
-  params to;
-  to.digest(request.token_digest).text(request.owner).number32(request.page_size);
-  if (kinds) to.add(text_array(*kinds));
-  else to.null();
-  to.time(page.stamp().claimed_at)
-      .time(later(page.stamp().expires_at, remembered_after_expiry))
-      .add(text_array(target_kinds))
-      .add(text_array(target_ids))
-      .add(text_array(cursor_kinds))
-      .add(time_array(cursor_times))
-      .add(text_array(cursor_ids));
-  insert_page.write(to);
+  changes to;
+  to.digest(batch_token_digest, request.token_digest).text(batch_owner, request.owner);
+  to.number32(batch_page_size, request.page_size).set(batch_protocol, Int16GetDatum(protocol_known));
+  if (kinds) to.set(batch_kinds, text_array(*kinds));
+  to.time(batch_claimed_at, page.stamp().claimed_at);
+  to.time(batch_forget_after, later(page.stamp().expires_at, remembered_after_expiry));
+  to.set(batch_target_kinds, text_array(target_kinds)).set(batch_target_ids, text_array(target_ids));
+  to.set(batch_cursor_kinds, text_array(cursor_kinds)).set(batch_cursor_ids, text_array(cursor_ids));
+  to.set(batch_cursor_lost_at, time_array(cursor_times));
+  own_table table{};
+  table.open(batch_table, RowExclusiveLock, CurrentResourceOwner);
+  (void)table.insert(to);
+  table.close();
 }
 
 int forget_old_pages(instant clock, int most, bool from_start) {

@@ -286,9 +286,9 @@ void source_reader::look_up(wanted_row* wanted, int count, sight seen) {
   for (int at = 0; at < count; ++at) wanted[at].listed = false;
 }
 
-void source_reader::look_up_bare(wanted_row* wanted, int count) {
+void source_reader::look_up_bare(wanted_row* wanted, int count, sight seen) {
   bool const was_bare = std::exchange(bare_, true);
-  look_up(wanted, count);
+  look_up(wanted, count, seen);
   bare_ = was_bare;
 }
 

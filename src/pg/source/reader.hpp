@@ -70,7 +70,7 @@ class source_reader {
   // Fills in what the source says now of each row, by key, in one subtransaction and in new statements.
   void look_up(wanted_row* rows_wanted, int count, sight seen = sight::fresh);
   // The same without the further columns.
-  void look_up_bare(wanted_row* rows_wanted, int count);
+  void look_up_bare(wanted_row* rows_wanted, int count, sight seen = sight::fresh);
 
   // Runs `body(source_plans&)` under the protections of every other read. False when the source is blind.
   template <class Body>

@@ -1,6 +1,7 @@
 #include "pg/server/compat.hpp"
 #include "pg/server/extension.hpp"
 #include "pg/server/statement.hpp"
+#include "pg/table/constraints.hpp"
 #include "pg/table/table.hpp"
 
 extern "C" {
@@ -89,7 +90,7 @@ void own_table::fill(TupleTableSlot* slot, const row_values& all) {
   TupleConstr* const constraints = table_->rd_att->constr;
   if (constraints == nullptr) return;
   if (constraints->has_generated_stored) compat::compute_generated(target_, estate_, slot);
-  ExecConstraints(target_, slot, estate_);
+  enforce_constraints(target_, slot, estate_);
 }
 
 HeapTuple own_table::insert(const changes& values) {
