@@ -77,7 +77,7 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   return std::nullopt;
 }
 
-int run_program(int argc, char** argv) {
+int parse_and_run(int argc, char** argv) {
   std::string level = "info";
   Run run;
   if (const auto code = read_command_line(argc, argv, level, run)) return *code;
@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
   hold_standard_streams();
   log::begin();
   try {
-    return printed(run_program(argc, argv));
+    return printed(parse_and_run(argc, argv));
   } catch (const std::exception& error) {
     log::error("{}{}", std::ferror(stdout) != 0 ? "standard output cannot be written: " : "",
                error.what());

@@ -103,7 +103,7 @@ void park_found(Connection& connection, const TargetOptions& options, std::vecto
   }
 }
 
-void print(const TargetOptions& options, const std::vector<Found>& found) {
+void print_found(const TargetOptions& options, const std::vector<Found>& found) {
   if (options.database.json) {
     nlohmann::ordered_json json = nlohmann::ordered_json::array();
     for (const Found& one : found) {
@@ -131,18 +131,18 @@ int act_on_many(const TargetOptions& options, const TargetAct& what) {
   Connection connection(connection_to(options.database));
   std::vector<Found> found = find(connection, options);
   if (found.empty()) {
-    print(options, found);
+    print_found(options, found);
     log::info("no target of kind {} is {} and matches", options.kind, options.state);
     return done;
   }
   // A person sees which before the question.
-  if (!options.consent.yes) print(options, found);
+  if (!options.consent.yes) print_found(options, found);
   if (!agreed(options.consent, fmt::format("{} these {} targets of kind {}", what.name,
                                            found.size(), options.kind))) {
     return done;
   }
   (&what == &releasing ? release_found : park_found)(connection, options, found);
-  print(options, found);
+  print_found(options, found);
   if (static_cast<int>(found.size()) == options.limit) {
     log::info("there may be more than these {}: repeat the command", options.limit);
   }
@@ -176,8 +176,8 @@ int act_on_target(const TargetOptions& options, const TargetAct& what) {
   return act(options.database, what.statement, parameters, what.good);
 }
 
-Run declare_act(CLI::App& app, const TargetAct& what, const char* usual_state,
-                const std::vector<std::string>& states) {
+Run declare_target_act(CLI::App& app, const TargetAct& what, const char* usual_state,
+                       const std::vector<std::string>& states) {
   const auto options = std::make_shared<TargetOptions>();
   options->state = usual_state;
   app.add_option("KIND", options->kind, "kind of job")->required();
@@ -210,12 +210,14 @@ Run declare_act(CLI::App& app, const TargetAct& what, const char* usual_state,
 const Command release_command(
     Group::targets, "release", "return parked or waiting jobs to automatic recovery",
     [](CLI::App& app) {
-      return declare_act(app, releasing, "manual", {"manual", "retry", "resolved"});
+      return declare_target_act(app, releasing, "manual", {"manual", "retry", "resolved"});
     });
-const Command park_command(
-    Group::targets, "park", "exclude jobs from automatic recovery", [](CLI::App& app) {
-      return declare_act(app, parking, "retry", {"available", "claimed", "retry", "resolved"});
-    });
+const Command park_command(Group::targets, "park", "exclude jobs from automatic recovery",
+                           [](CLI::App& app) {
+                             return declare_target_act(
+                                 app, parking, "retry",
+                                 {"available", "claimed", "retry", "resolved"});
+                           });
 
 }  // namespace
 
