@@ -35,7 +35,7 @@ Tell listener(int number) {
 }
 
 // Only the server's own text says which argument it refused or which piece it lacks.
-void warn(int number, const StoreError& error) {
+void warn_of_store_error(int number, const StoreError& error) {
   log::warn("cell {}: {}", number, error.what());
   const ExitCode code = exit_code_of(error);
   if (code != not_ready && code != usage) return;
@@ -166,7 +166,7 @@ bool Cell::begin(const Shutdown& shutdown, const CellEvents& events) {
           if (options_.dsns.size() > 1) log::error("cell {}: wrong at the start", number_);
           throw;
         }
-        warn(number_, error);
+        warn_of_store_error(number_, error);
       } else {
         log::error("cell {}: {}; the other cells go on", number_, error.what());
         PassReport report;
@@ -189,7 +189,7 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
     surveyor_.survey(shutdown.drain);
     supervisor_->run_passes(shutdown, [&](const PassReport& report) {
       events.passed(number_, ++pass, report);
-      if (report.error) warn(number_, *report.error);
+      if (report.error) warn_of_store_error(number_, *report.error);
       if (options_.once || options_.dry_run ||
           (options_.until_converged && (report.safe || pass >= options_.max_passes))) {
         code = ended(report);
