@@ -16,7 +16,9 @@ void check_attachment(Oid function, const source& from) {
   if (find_transition(from) != function)
     throw error(sqlstate::duplicate_object, "the transition has a five-argument overload, which ql3 would call instead",
                 "Attach that overload, or rename one of the two functions.");
-  warn("01000", risk, remedy);
+  warn("01000", "the transition takes three arguments, so it can requeue a job that restarts during the call",
+       "Attach a transition that takes (judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, "
+       "evidence jsonb) and compares the first three in its WHERE clause.");
 }
 
 }  // namespace ql3::pg::legacy_transition
