@@ -1,0 +1,119 @@
+"""Released versions, taken from git history, and a server on which their extension can be installed."""
+
+import atexit
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import psycopg2
+from tap import ROOT, Throwaway
+
+HERE = Path(__file__).parent
+PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
+PROGRAM = os.environ.get("QL3_BIN", f"{ROOT}/build/bin/ql3")
+WORK = Path(os.environ.get("QL3_TMP", f"{ROOT}/build/t"))
+PG_CONFIG = f"/{os.readlink(PGROOT / 'bin')}/pg_config"
+
+
+def attempt(*command, stdin="", **options):
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=900, check=False, **options)
+
+
+def output(*command, **options):
+    result = attempt(*command, **options)
+    if result.returncode:
+        raise RuntimeError(f"{command} exited with {result.returncode}:\n{result.stdout}{result.stderr}")
+    return result.stdout
+
+
+def released_commits():
+    """QL3_RELEASES selects some of them."""
+    listed = [line for line in (HERE / "commits").read_text().splitlines() if line and not line.startswith("#")]
+    for commit in listed:
+        if attempt("git", "-C", ROOT, "cat-file", "-e", commit).returncode:
+            print(f"1..0 # SKIP release {commit} is not in this checkout's history: run git fetch --unshallow --tags")
+            sys.exit(0)
+    return os.environ.get("QL3_RELEASES", "").split() or listed
+
+
+def build(commit):
+    """The release's source tree, with its ql3.so."""
+    return Path(output(HERE / "build", commit, PG_CONFIG).strip())
+
+
+class Database:
+    """Every call opens a new session, which loads the library that is installed at that time."""
+
+    def __init__(self, server, name):
+        self.server = server
+        self.name = name
+
+    def dsn(self, user="postgres"):
+        return f"host={self.server.host} port={self.server.port} user={user} dbname={self.name}"
+
+    def rows(self, statement, *values, user="postgres"):
+        session = psycopg2.connect(self.dsn(user))
+        session.autocommit = True
+        try:
+            cursor = session.cursor()
+            cursor.execute(statement, values or None)
+            return cursor.fetchall() if cursor.description else None
+        finally:
+            session.close()
+
+    def column(self, statement, *values, **options):
+        return [row[0] for row in self.rows(statement, *values, **options)]
+
+    def error(self, statement, **options):
+        """The error message, or an empty string."""
+        try:
+            self.rows(statement, **options)
+        except psycopg2.Error as error:
+            return str(error)
+        return ""
+
+    def script(self, text):
+        return output(PGROOT / "bin/psql", "-Xq", "-v", "ON_ERROR_STOP=1", self.dsn(), stdin=text)
+
+    def dump(self, *options):
+        return output(PGROOT / "bin/pg_dump", *options, self.dsn())
+
+    def ql3(self, command, *arguments, user="postgres", stdin=""):
+        return attempt(PROGRAM, command, "--dsn", self.dsn(user), *arguments, stdin=stdin)
+
+
+class Server(Throwaway):
+    """Runs from a private copy of PostgreSQL, so that the test can replace ql3's files."""
+
+    def __init__(self, name):
+        self.files = WORK / f"{name}.files"
+        shutil.rmtree(self.files, ignore_errors=True)
+        self.files.mkdir(parents=True)
+        atexit.register(shutil.rmtree, self.files)
+        output("cp", "-al", PGROOT, self.files / "pgroot")
+        os.environ["QL3_PGROOT"] = str(self.files / "pgroot")
+        super().__init__(name)
+        settings = dict(line.split("=", 1) for line in Path(self.dir, "throwaway").read_text().splitlines())
+        self.root = Path(settings["server_root"])
+        self.library = next(PGROOT.rglob("ql3.so")).relative_to(PGROOT)
+        self.scripts = next(PGROOT.rglob("ql3.control")).relative_to(PGROOT).parent
+
+    def install(self, library, scripts):
+        """Replaces files as a package manager does, without restarting the server."""
+        for file in [self.root / self.library, *(self.root / self.scripts).glob("ql3*")]:
+            file.unlink()
+        shutil.copy(library, self.root / self.library)
+        for file in [*scripts.glob("ql3*.sql"), *scripts.glob("ql3*.control")]:
+            shutil.copy(file, self.root / self.scripts)
+
+    def install_release(self, tree):
+        self.install(tree / "ql3.so", tree)
+
+    def install_current(self):
+        self.install(PGROOT / self.library, PGROOT / self.scripts)
+
+    def create_database(self, name, template="template0"):
+        Database(self, "postgres").rows(f'CREATE DATABASE "{name}" TEMPLATE "{template}"')
+        return Database(self, name)
