@@ -11,6 +11,12 @@ namespace ql3 {
 
 namespace {
 
+// History keeps only the evidence of a conclusion, and `ql3 explain` shows its summary.
+ProbeAnswer incarnation_ended(const std::string& reason, nlohmann::json evidence) {
+  evidence["summary"] = reason;
+  return {Verdict::not_running, Why::none, reason, evidence.dump()};
+}
+
 ProbeAnswer observed_wrapper_exit(const std::string& tag, std::optional<int> status) {
   nlohmann::json evidence = {{"incarnation", tag}, {"ended", "exited"}, {"observed", true}};
   std::string reason = "ql3 run observed that worker " + tag + " exited";
@@ -21,16 +27,15 @@ ProbeAnswer observed_wrapper_exit(const std::string& tag, std::optional<int> sta
     evidence["exit_status"] = WEXITSTATUS(*status);
     reason += " with status " + std::to_string(WEXITSTATUS(*status));
   }
-  return {Verdict::not_running, Why::none, reason, evidence.dump()};
+  return incarnation_ended(reason, evidence);
 }
 
 ProbeAnswer inferred_lease_expiry(const std::string& tag) {
   const nlohmann::json evidence = {{"incarnation", tag}, {"ended", "expired"}, {"observed", false}};
-  return {Verdict::not_running, Why::none,
-          "the lease of worker " + tag +
-              " expired; it is assumed to be dead or frozen, provided that its kernel and clock "
-              "kept running",
-          evidence.dump()};
+  return incarnation_ended("the lease of worker " + tag +
+                               " expired; it is assumed to be dead or frozen, provided that its "
+                               "kernel and clock kept running",
+                           evidence);
 }
 
 }  // namespace
