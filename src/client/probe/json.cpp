@@ -103,7 +103,7 @@ std::string reason_of(const json& answer) {
   return said->get<std::string>();
 }
 
-void check_evidence_size(const std::string& evidence) {
+void reject_large_evidence(const std::string& evidence) {
   if (evidence.size() > evidence_max) {
     throw Refused{
         fmt::format("the evidence has {} bytes, more than {}", evidence.size(), evidence_max)};
@@ -116,7 +116,7 @@ std::string evidence_of(const json& answer) {
   if (!said->is_object()) throw Refused{"the evidence is no JSON object"};
   if (has_nul(*said)) throw Refused{"the evidence has a NUL character"};
   std::string text = said->dump();
-  check_evidence_size(text);
+  reject_large_evidence(text);
   return text;
 }
 
@@ -172,7 +172,7 @@ ProbeAnswer vetted(ProbeAnswer answer) {
     }
     if (answer.verdict == Verdict::unknown) why_of(std::string(to_text(answer.why)));
     if (answer.evidence.empty()) return answer;
-    check_evidence_size(answer.evidence);
+    reject_large_evidence(answer.evidence);
     answer.evidence = evidence_of({{"evidence", parse_strictly(answer.evidence)}});
     return answer;
   } catch (const Refused& refused) {
