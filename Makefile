@@ -140,6 +140,7 @@ check-static check-lint check-unit check-regress check-isolation check-quick che
 
 MAJORS ?=
 check-matrix: deps-check ## the extension on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
+	+@$(again) client
 	@test/matrix/majors $(MAJORS)
 
 # Needs root, mmdebstrap, unshare and a mirror of Debian; a gigabyte a root. KEEP=1 keeps the roots for the next run.

@@ -40,6 +40,8 @@ CC = cc
 endif
 ifeq ($(shell command -v $(firstword $(CXX))),)
 CXX = c++
+# g++ accepts this flag of newer servers only from version 13 on.
+override CXXFLAGS := $(filter-out -fexcess-precision=standard,$(CXXFLAGS))
 endif
 
 ifneq ($(shell command -v ccache),)
