@@ -76,7 +76,8 @@ INSERT INTO @schema@.@prefix@_attempts
 SELECT id, now() FROM @table@
     ON CONFLICT DO NOTHING;
 
--- Running jobs.
+-- Running jobs. For a claim that is older than the trigger, started_at is the time of the attach.
+-- That is safe: a worker that is alive now was alive then.
 CREATE OR REPLACE VIEW @source@ AS
 SELECT c.job_id AS id,
        c.id AS run_id,
@@ -85,7 +86,7 @@ SELECT c.job_id AS id,
        a.listed_at AS lost_at,
        p.hostname AS host,
        p.pid,
-       a.taken_at AS started_at,
+       a.listed_at AS started_at,
        NULL::text AS worker_name,
        a.incarnation,
        i.incarnation_state,
