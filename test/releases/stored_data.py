@@ -73,6 +73,8 @@ def write_jobs(db):
     db.rows("SELECT ql3.ql3_settle_page('A', %s, '{job,job}', '{manual,retry}', '{1,1}', '{manual,retry}')", batch)
     db.rows("SELECT ql3.ql3_conclude('job', 'concluded', 'A', %s, 1, 'not_running', '{}')", batch)
     db.rows("SELECT ql3.ql3_give_back('A', %s, '{job}', '{available}', '{1}')", batch)
+    if db.column("SELECT to_regclass('ql3.worker_sightings') IS NOT NULL")[0]:
+        db.rows("SELECT ql3.ql3_record_sightings('job', '{worker}', '{host}', '{facts}')")
     db.rows("SELECT ql3.ql3_pause('attempt', 'test')")
 
 
