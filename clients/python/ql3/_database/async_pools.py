@@ -69,7 +69,8 @@ class AsyncPsycopgPool:
 
     async def _get(self, timeout: float) -> Loan:
         connection = await self.pool.getconn(timeout)
-        return Loan(connection, lambda _: self.pool.putconn(connection))
+        # putconn() can suspend, and loses the connection if it is cancelled there.
+        return Loan(connection, lambda _: asyncio.shield(_start_task(self.pool.putconn(connection))))
 
     async def open_spare(self) -> Loan:
         conninfo, kwargs = await _current(self.pool.conninfo), await _current(self.pool.kwargs)
