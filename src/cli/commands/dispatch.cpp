@@ -14,6 +14,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
+#include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
 #include "cli/readiness.hpp"
 #include "cli/signals.hpp"
@@ -253,11 +254,10 @@ const Command dispatch_command(
                    "exit with status 0 instead of 12 if the item succeeded before");
       app.add_flag("--stdin", into->pass_input, "pass standard input to the program");
       add_database_options(app, into->database);
-      app.add_option(
-             "PROGRAM", into->command,
-             "the program and its arguments, run without a shell; it is never killed. It finds "
-             "QL3_REQUEST_UID, QL3_ITEM, QL3_ACTION and QL3_ARGUMENTS in its environment")
-          ->required();
+      add_program_words(
+          app, "PROGRAM", into->command,
+          "the program and its arguments, run without a shell; it is never killed. It finds "
+          "QL3_REQUEST_UID, QL3_ITEM, QL3_ACTION and QL3_ARGUMENTS in its environment");
       app.footer(std::string(requests) + exit_codes);
       return [into] { return dispatch(*into); };
     });
