@@ -84,7 +84,7 @@ if(QL3_BUILD_PROGRAM)
   # The archives: as shared libraries they would cost every supervisor 0.2 MiB for a screen it never draws.
   find_library(ncursesw_library NAMES libncursesw.a ncursesw REQUIRED)
   find_library(tinfo_library NAMES libtinfo.a tinfo REQUIRED)
-  set(cli_libraries CLI11::CLI11 prometheus-cpp-pull prometheus-cpp-core ${ncursesw_library} ${tinfo_library})
+  set(cli_libraries CLI11::CLI11 prometheus-cpp-pull prometheus-cpp-core civetweb ${ncursesw_library} ${tinfo_library})
   target_link_libraries(ql3 PRIVATE ql3_options ql3client ${cli_libraries})
   file(GLOB_RECURSE update_scripts CONFIGURE_DEPENDS src/sql/ql3/*.sql)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${update_scripts})

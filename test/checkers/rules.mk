@@ -25,7 +25,7 @@ sources.cli = $(call find,src/cli,*.cpp)
 sources.pg = $(call find,src/pg,*.cpp)
 sources.test-core = $(call find,test/unit,core_*_test.cpp)
 sources.test-client = $(filter-out $(sources.test-core) $(call find,test/unit,cli_*),$(call find,test/unit,*_test.cpp))
-inputs := $(call find,src test/unit,*.[ch]pp) test/checkers/rules.mk
+inputs := $(call find,src test/unit,*.[ch]pp) $(call find,src,*.inc) test/checkers/rules.mk
 
 all_units := $(foreach part,$(parts),\
 	$(or $(shell test/tools/unity $(unified)/$(part) $(sources.$(part))),$(error test/tools/unity failed)))
@@ -78,7 +78,7 @@ $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk
 
 $(out)/bin/ql3: $(call objects,core client cli)
 	@mkdir -p $(@D)
-	@$(compile) -o $@ $^ $(libraries) -lprometheus-cpp-pull -lprometheus-cpp-core -lncursesw -ltinfo
+	@$(compile) -o $@ $^ $(libraries) -lprometheus-cpp-pull -lprometheus-cpp-core -lcivetweb -lncursesw -ltinfo
 $(out)/bin/unit: $(call objects,core client test-client $(if $(filter address,$(KIND)),test-core))
 	@mkdir -p $(@D)
 	@$(compile) -o $@ $^ $(libraries) -lgtest_main -lgtest
