@@ -214,6 +214,7 @@ class SimulatedCluster {
   ClusterFacts cluster_facts() const {
     ClusterFacts cluster;
     cluster.database_epoch = database_offset_;
+    cluster.behind = std::max(database_offset_, Duration());
     cluster.ahead = std::max(-database_offset_, Duration());
     for (const Machine& machine : machines_) {
       Node& node = cluster.nodes[std::to_string(&machine - machines_)];
@@ -294,6 +295,13 @@ TEST(PodProperty, LiveWorkerIsNeverJudgedDead) {
   // Rules that always answer unknown would be safe, too.
   EXPECT_GT(recovered, 5 * seeds);
   EXPECT_GT(seen_running, 100 * seeds);
+}
+
+TEST(PodProperty, RareCasesOfReusedAddresses) {
+  // The database's clock is ahead, workers stamp their jobs, and an IP moves to another namespace.
+  SimulatedCluster(1750).run();
+  // The node's clock is ahead, and the next holder of an IP takes a job before it is reported.
+  SimulatedCluster(4976).run();
 }
 
 }  // namespace

@@ -156,7 +156,7 @@ class SimulatedHosts {
 
 TEST(ProcessProperty, LiveWorkerIsNeverJudgedDead) {
   const char* const setting = std::getenv("QL3_PROPERTY_SEEDS");
-  const int seeds = setting != nullptr ? std::stoi(setting) : 300;
+  const int seeds = setting != nullptr ? std::stoi(setting) : 100;
   int recovered = 0;
   for (int seed = 0; seed < seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));

@@ -22,7 +22,7 @@ UnixTime newest_node_stamp(const Pod& pod) {
 }
 
 bool is_unaddressed(const Pod& pod) {
-  return pod.ips.empty() && !pod.node.empty() && !pod.terminal() && !pod.removed;
+  return pod.ips.empty() && !pod.node.empty() && pod.phase == "Pending" && !pod.removed;
 }
 
 void note_observation(Pod& pod, const Pod* previous, Instant now, bool following) {

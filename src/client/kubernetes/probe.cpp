@@ -46,6 +46,7 @@ class PodCheck {
     facts_.all_workers = all_workers;
     facts_.database_epoch = how.time ? how.time->database - how.time->boot : host_epoch;
     host_ahead_ = host_epoch - facts_.database_epoch;
+    facts_.behind = std::max(-host_ahead_, Duration());
     facts_.database_error = how.time ? how.time->error : assumed_skew;
     // Pods are followed even while no job runs, so that a worker that dies at once was seen.
     for (const Scope& scope : scopes) cluster.pods(scope.name_space);
@@ -177,7 +178,7 @@ class PodCheck {
                                                            const PodRuling& ruling) {
     Clock::Time since = begun_.boot;
     if (worker.started_at) {
-      since = std::clamp(boot_time(*worker.started_at + assumed_skew),
+      since = std::clamp(boot_time(*worker.started_at + facts_.behind + assumed_skew),
                          begun_.boot - confirmation_age_max, begun_.boot);
     }
     auto result = ruling.ended;

@@ -94,8 +94,9 @@ class PodCase {
 
   // Whether the pod is known to have had the worker's name at a time when the worker existed.
   bool held_name(const PodSighting& seen) const {
-    if (seen.unique || (worker_.named_at && *worker_.named_at <= seen.seen)) return true;
-    return worker_.started_at && *worker_.started_at <= seen.seen;
+    const UnixTime until = seen.seen - cluster_.behind;
+    if (seen.unique || (worker_.named_at && *worker_.named_at <= until)) return true;
+    return worker_.started_at && *worker_.started_at <= until;
   }
 
   PodSighting describe(const Pod& pod, Match match, const NamespaceFacts& space) const {
@@ -217,6 +218,12 @@ class PodCase {
                        [&](const Candidate& other) { return other.pod.began > seen.seen; });
   }
 
+  // Whether the pod ended so close to the start of the job that another may have had its address.
+  bool address_may_have_moved(const PodSighting& seen) const {
+    return seen.gone && refers_to_address(reference_) &&
+           worker_.started_at > seen.seen - cluster_.behind - assumed_skew - stamp_precision;
+  }
+
   // For a pod that no longer exists. Notes in `seen` when it is proven to have stopped.
   Finding judge_missing(PodSighting& seen) {
     const UnixTime gone = seen.gone.value_or(seen.seen);
@@ -268,7 +275,7 @@ class PodCase {
   }
 
   bool listed_after(const NamespaceFacts& space, UnixTime time) {
-    if (cluster_.database_time(space.listed) > time) return true;
+    if (cluster_.database_time(space.listed) > time + cluster_.behind) return true;
     ruling_.outdated.insert(space.name);
     return false;
   }
@@ -304,6 +311,9 @@ class PodCase {
     for (const NamespaceFacts& space : namespaces_) {
       if (identified) break;
       if (!space.error.empty()) return no_answer(space.error);
+      if (ended != nullptr && space.has_unaddressed_pod && address_may_have_moved(ended->pod)) {
+        return no_answer("Kubernetes: waiting for a pending pod to report its address");
+      }
       if (ended != nullptr && !complete_.contains(space.name)) {
         listed_after(space, worker_.started_at.value_or(ended->pod.seen));
       }

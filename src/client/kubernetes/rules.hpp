@@ -22,6 +22,9 @@ struct ClusterFacts {
   Duration database_error{};
   // How far the clock of the supervisor or of the API server is ahead of the database's.
   Duration ahead{};
+  // How far the supervisor's clock is behind it. A job that its worker stamped looks that much
+  // older.
+  Duration behind{};
   // The nodes that were read, by name. The empty name stands for all nodes together.
   std::map<std::string, Node> nodes;
 
