@@ -29,9 +29,11 @@ ROUTINES = [b"job_lost(text,text,timestamptz,text,jsonb)", b"job_lost", b"now()"
             b"ql3.may_see(text)", b"\xff()"]
 ROLES = [b"postgres", b"fuzzed", b"nobody_at_all", b"public", b"0", b"4294967295", b"", b'"', b"a.b"]
 BOOLEANS = [b"true", b"false", b"x", b"", b"1"]
+TIMES = [b"2026-01-01", b"now", b"epoch", b"infinity", b"-infinity", b"4713-01-01 BC", b"294276-12-31", b"2026-02-30", b"x", b""]
 
 SCALARS = {"text": NAMES * 3 + WORDS * 2 + ODD_TEXTS, "integer": INTEGERS, "bigint": INTEGERS, "interval": INTERVALS, "uuid": UUIDS,
-           "jsonb": DOCUMENTS, "regclass": RELATIONS, "regprocedure": ROUTINES, "regrole": ROLES, "boolean": BOOLEANS}
+           "jsonb": DOCUMENTS, "regclass": RELATIONS, "regprocedure": ROUTINES, "regrole": ROLES, "boolean": BOOLEANS,
+           "timestamp with time zone": TIMES}
 
 
 def scalar(random, kind):
