@@ -107,6 +107,9 @@ rows run_survey(source_plans& plans, const source& from, survey_of what, const s
     // Many jobs join the same row of a table of workers.
     if (compat::memoize_setting != nullptr) set_local(compat::memoize_setting, "on", GUC_ACTION_LOCAL);
     set_local("enable_hashagg", "on", GUC_ACTION_LOCAL);
+    // That table is often empty when it is analyzed. A kept plan would go on comparing every job with all of it.
+    set_local("enable_material", "off", GUC_ACTION_LOCAL);
+    set_local("plan_cache_mode", "force_custom_plan", GUC_ACTION_LOCAL);
     if (plan != nullptr) return;
     Oid types[] = {TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTARRAYOID};
     survey_text const text = survey_text_of(plans, from, !batch.after);
