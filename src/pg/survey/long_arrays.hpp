@@ -36,4 +36,28 @@ inline Datum read_parallel_array(const arguments& given, int position, const cha
   return array.value;
 }
 
+// Calls `check` for each element of a text[]. 22004 for a NULL element.
+template <class Check>
+void check_each_text(Datum array, const char* name, Check check) {
+  Datum* values = nullptr;
+  bool* nulls = nullptr;
+  int count = 0;
+  call(
+      [&] { deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &values, &nulls, &count); });
+  for (int at = 0; at < count; ++at) {
+    if (nulls[at])
+      throw error(sqlstate::null_argument, (message_text<160>() << name << " must not contain nulls").view());
+    check(text_of(values[at]));
+  }
+}
+
+inline void check_text_sizes(Datum array, const char* name, std::size_t bytes_max) {
+  check_each_text(array, name, [&](std::string_view text) {
+    if (text.size() > bytes_max)
+      throw error(
+          sqlstate::invalid_parameter,
+          (message_text<160>() << "an element of " << name << " is longer than " << bytes_max << " bytes").view());
+  });
+}
+
 }  // namespace ql3::pg

@@ -50,7 +50,7 @@ constinit statement delete_unreported{R"sql(
 // INSERT, because ON CONFLICT would lock them, and a row lock writes WAL.
 constinit statement write_checks{R"sql(
   INSERT INTO ql3.worker_checks (owner, kind, worker, state, reason, alive_after, alive_before, changed_at)
-  SELECT $1, $2, r.worker, r.state, r.reason, r.alive_after, r.alive_before, clock_timestamp()
+  SELECT DISTINCT ON (r.worker) $1, $2, r.worker, r.state, r.reason, r.alive_after, r.alive_before, clock_timestamp()
     FROM unnest($3, $4, $5, $6, $7) AS r (worker, state, reason, alive_after, alive_before)
    WHERE NOT EXISTS (
      SELECT FROM ql3.worker_checks AS w
@@ -111,10 +111,16 @@ Datum sql_report_workers(FunctionCallInfo fcinfo) {
     throw error(sqlstate::invalid_parameter,
                 (message_text<128>() << "valid_seconds " << seconds << " is outside the range 1 to 86400").view());
   long_array const workers = read_long_array(given, 3, "workers");
+  Datum const states = read_parallel_array(given, 4, "states", workers);
+  Datum const reasons = read_parallel_array(given, 5, "reasons", workers);
+  check_text_sizes(workers.value, "workers", note_max);
+  check_text_sizes(reasons, "reasons", note_max);
+  check_each_text(states, "states", [](std::string_view name) {
+    if (name != "alive" && name != "dead" && name != "unknown" && name != "elsewhere")
+      throw error(sqlstate::invalid_parameter, "a worker's state must be alive, dead, unknown or elsewhere");
+  });
   params report;
-  report.text(owner).text(kind).add(workers.value);
-  report.add(read_parallel_array(given, 4, "states", workers));
-  report.add(read_parallel_array(given, 5, "reasons", workers));
+  report.text(owner).text(kind).add(workers.value).add(states).add(reasons);
   report.add(read_parallel_array(given, 6, "alive_afters", workers));
   report.add(read_parallel_array(given, 7, "alive_befores", workers));
   return BoolGetDatum(in_session([&] {

@@ -17,7 +17,10 @@ constinit statement select_sightings{R"sql(
 constinit statement write_sightings{R"sql(
   INSERT INTO ql3.worker_sightings AS s (kind, name, place, facts, seen_at, used_at)
   SELECT $1, n.name, n.place, n.facts, clock_timestamp(), clock_timestamp()
-    FROM unnest($2, $3, $4) AS n (name, place, facts)
+    FROM (SELECT DISTINCT ON (u.name, u.place) u.*
+            FROM unnest($2, $3, $4) WITH ORDINALITY AS u (name, place, facts, nth)
+           ORDER BY u.name, u.place, u.nth DESC) AS n
+   ORDER BY n.nth
       ON CONFLICT (kind, name, place) DO UPDATE SET facts = excluded.facts, used_at = excluded.used_at
    WHERE s.facts <> excluded.facts
 )sql",
@@ -70,6 +73,9 @@ Datum sql_record_sightings(FunctionCallInfo fcinfo) {
   Datum const places = read_parallel_array(given, 2, "places", names);
   Datum const documents = read_parallel_array(given, 3, "facts", names);
   Datum const used = read_long_array(given, 4, "used_names").value;
+  check_text_sizes(names.value, "names", 512);
+  check_text_sizes(places, "places", id_max);
+  check_text_sizes(documents, "facts", note_max);
   in_session([&] {
     require_kind(runtime, kind);
     require_known_kind(kind);
