@@ -92,7 +92,8 @@ CREATE TRIGGER ql3_taken AFTER UPDATE OF status ON @table@
 
 -- Include: truncate
 
--- Running jobs.
+-- Running jobs. The CASE hides the status from the planner: statistics that show few running jobs
+-- would make it rescan all of them for each record.
 CREATE OR REPLACE VIEW @source@ AS
 SELECT j.id,
        j.attempts AS run_id,
@@ -110,7 +111,7 @@ SELECT j.id,
   FROM @schema@.@prefix@_attempts AS a
   JOIN @table@ AS j ON j.id = a.job_id
   LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE j.status = 'doing';
+ WHERE CASE WHEN j.status = 'doing' THEN true ELSE false END;
 
 -- Take over the records of revision 1. Other jobs that are already running have no known worker.
 DO $$
