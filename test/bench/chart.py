@@ -2,6 +2,8 @@
 import shutil
 import subprocess
 
+from descriptions import BENCHMARKS
+
 # Better is to the right, whether the target is a most or a least; the line at 1 is the target.
 PROGRAM = """
 set terminal svg size 1000,{height} font 'sans-serif,12' background '#ffffff'
@@ -37,7 +39,7 @@ def line(n, scene, figure):
     """The data of one bar: place, value, box, colour, label, ends of the spread."""
     at = distance(figure["value"], figure["target"])
     ends = sorted(distance(figure[end] or figure["value"], figure["target"]) for end in ("low", "high"))
-    label = f"{scene['scene']} {figure['what']}".replace('"', "")
+    label = f"{BENCHMARKS[scene['scene']][0]}: {figure['what']}".replace('"', "")
     return (f'{n} {at:.4f} {min(at, 1):.4f} {max(at, 1):.4f} {n - 0.3:.2f} {n + 0.3:.2f} '
             f'{MET if figure["met"] else MISSED} "{label}" {ends[0]:.4f} {ends[1]:.4f}')
 

@@ -7,6 +7,7 @@ import platform
 import subprocess
 
 import chart
+from descriptions import BENCHMARKS
 from figures import shown
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -75,23 +76,27 @@ def merged(old, new):
     return sorted(scenes.values(), key=lambda scene: int(scene["scene"][1:]))
 
 
+def section(scene):
+    """One benchmark: its name, method, figures and origin."""
+    name, method = BENCHMARKS[scene["scene"]]
+    lines = ["", f"### {name}", "", method, "",
+             "| Measure | Target | Result | Range and rounds | Status | Medians |", "| --- | --- | --- | --- | --- | --- |"]
+    for figure in scene["figures"]:
+        lines.append("| " + " | ".join(cell.replace("|", "/") for cell in row(figure)) + " |")
+    passed = sum(check["holds"] for check in scene["checks"])
+    return lines + ["", f"`make bench SCALE={scene['scale']} SCENES={scene['scene']}` at commit `{scene['commit']}`: "
+                        f"{passed} of {len(scene['checks'])} correctness checks passed."]
+
+
 def markdown(record):
-    """All figures as a table."""
+    """All figures, with a section for each benchmark."""
     shape, settings = record["machine"], record["settings"]
     lines = [f"ql3 {record['ql3']} on PostgreSQL {record['server']}, {shape['cores']} cores and {shape['memory_gib']} GiB, fsync {settings['fsync']}, "
-             f"shared_buffers {settings['shared_buffers']}, autovacuum {settings['autovacuum']}.", "",
-             "| scene | what | target | measured | spread | | medians of the sides |", "| --- | --- | --- | --- | --- | --- | --- |"]
+             f"shared_buffers {settings['shared_buffers']}, autovacuum {settings['autovacuum']}.",
+             "`figures.json`, beside the chart, also has each run's date, load average and time series."]
     for scene in record["scenes"]:
-        for figure in scene["figures"]:
-            lines.append(f"| {scene['scene']} | " + " | ".join(cell.replace("|", "/") for cell in row(figure)) + " |")
-    lines += ["", "| scene | measured | commit | scale | load before, after | seconds | checks held |",
-              "| --- | --- | --- | --- | --- | --- | --- |"]
-    for scene in record["scenes"]:
-        held = sum(check["holds"] for check in scene["checks"])
-        lines.append(f"| {scene['scene']} | {scene['date']} | `{scene['commit']}` | {scene['scale']} | {scene['load_before']}, "
-                     f"{scene['load_after']} | {scene['seconds']:.0f} | {held} of {len(scene['checks'])} |")
-    notes = [f"- {scene['scene']}: {note}" for scene in record["scenes"] for note in scene["notes"]]
-    return "\n".join(lines + ([""] + notes if notes else [])) + "\n"
+        lines += section(scene)
+    return "\n".join(lines) + "\n"
 
 
 def put_into(path, text):
