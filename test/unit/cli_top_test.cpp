@@ -225,10 +225,12 @@ TEST(TopLines, FillTheScreenWhateverItsSize) {
   TopModel model;
   TopSnapshot seen = some();
   seen.halted = {"by hand: look", "promoted"};
-  seen.counts = {{"job", "claimed", 3, false, true}, {"job", "manual", 10000, true, true}};
+  oncall::KindCounts& counts = seen.overview.kinds["job"];
+  counts.jobs = {{"alive", 3}, {"unchecked", 0}, {"unknown", 0}, {"dead", 0}, {"parked", 10000}};
+  counts.paused = counts.capped = true;
   seen.more = true;
   model.show(seen);
-  EXPECT_TRUE(shows(model, "job (PAUSED): 3 claimed, 10000+ manual"));
+  EXPECT_TRUE(shows(model, "job (PAUSED): 3+ alive, 10000+ parked, NO SUPERVISOR"));
   EXPECT_TRUE(shows(model, "DISPATCH IS HALTED: by hand: look"));
   EXPECT_TRUE(shows(model, "4 of 4+"));
   for (int height = 0; height < 15; ++height) {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
+#include "cli/oncall/dispatches.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
 #include "client/dispatch.hpp"
@@ -36,9 +37,7 @@ int override_attempt(const DispatchAct& of) {
     return done;
   }
   const Parameter parameters[] = {of.attempt, of.state, of.outcome, of.reason};
-  return act(of.database,
-             "SELECT ql3.ql3_dispatch_override($1::uuid, $2::text, $3::text, $4::text)", parameters,
-             "recorded");
+  return act(of.database, oncall::override_statement, parameters, "recorded");
 }
 
 int record(const DispatchAct& of) {
@@ -131,8 +130,8 @@ const Command override_command(
           ->transform(choice_of({"succeeded", "failed", "unknown", "not_sent"}));
       app.add_option("--state", of->state, "expected current state; nothing changes if it differs")
           ->required()
-          ->transform(
-              choice_of({"claimed", "succeeded", "failed", "unknown", "not_sent", "released"}));
+          ->transform(choice_of({"claimed", "succeeded", "failed", "unknown", "not_sent",
+                                 "released", "in flight", "overdue", "conflict"}));
       app.footer(
           "Example: ql3 override UUID succeeded --state unknown --reason 'found the charge'");
       return [of] { return override_attempt(*of); };

@@ -6,7 +6,11 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/jobs.hpp"
 #include "cli/output.hpp"
+#include "client/pass/decision.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli {
 
@@ -18,30 +22,104 @@ struct ExplainOptions {
   std::string id;
 };
 
+// What comes before the rows of ql3_explain.
+struct Briefing {
+  std::string id;
+  std::string summary;
+  std::vector<std::pair<std::string, std::string>> evidence = {};
+  std::vector<oncall::Suggestion> suggestions = {};
+};
+
+Briefing brief_job(Connection& connection, const ExplainOptions& options) {
+  std::optional<oncall::Job> job;
+  try {
+    job = oncall::read_job(connection, options.kind, options.id);
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::unknown_kind && error.code() != StoreCode::not_possible) throw;
+    return {options.id,
+            fmt::format("Job {} cannot be checked: {}.", options.id, error.server().message)};
+  }
+  if (!job) return {options.id, oncall::summary_of_unlisted(options.id)};
+  Briefing briefing{job->id,
+                    summary_of(*job),
+                    {{"worker", job->worker.name},
+                     {"run", job->run_id},
+                     {"evidence", job->reason},
+                     {"checked", oncall::ago(job->check_age)}},
+                    suggestions_for(*job)};
+  if (job->state == "unknown") {
+    briefing.evidence.emplace_back("parking",
+                                   fmt::format("at the source's failure limit; with a custom "
+                                               "probe, also on conflicting_evidence after {} "
+                                               "failures or identity_unverifiable after {}",
+                                               conflicting_retries, unverifiable_retries));
+  }
+  if (job->state == "unknown" && !job->worker.host.empty()) {
+    briefing.suggestions.push_back({"If the whole host is gone",
+                                    "requeue",
+                                    {job->kind},
+                                    {"--host", job->worker.host, "--reason", "the host is gone"}});
+  }
+  return briefing;
+}
+
+std::vector<Briefing> brief_dispatches(Connection& connection, const std::string& search) {
+  std::vector<Briefing> all;
+  for (const oncall::Attempt& attempt : oncall::find_attempts(connection, search)) {
+    all.push_back({attempt.uuid,
+                   summary_of(attempt),
+                   {{"attempt", attempt.uuid},
+                    {"action", attempt.action},
+                    {"caller", attempt.caller},
+                    {"began", oncall::ago(attempt.age)}},
+                   suggestions_for(attempt)});
+  }
+  if (all.empty()) all.push_back({search, "No stored dispatch has this UUID or request uid."});
+  return all;
+}
+
+void print_briefing(const Briefing& briefing, const std::string& dsn) {
+  fmt::print("{}\n", printable(briefing.summary));
+  for (const auto& [name, value] : briefing.evidence)
+    fmt::print("{:<9} {}\n", name, printable(value));
+  for (const oncall::Suggestion& each : briefing.suggestions) {
+    fmt::print("\n{}:\n  {}\n", each.purpose, command_line(each, dsn));
+  }
+}
+
+void print_explain_details(const std::vector<oncall::Row>& rows) {
+  fmt::print("\nDetails (commands that begin with SELECT are for psql):\n");
+  for (const oncall::Row& row : rows) {
+    fmt::print("{:<9} {}\n", row[0], printable(row[1]));
+    if (row.has(2)) fmt::print("{:<9}   {}\n", "", printable_command(row[2]));
+  }
+}
+
 int explain(const ExplainOptions& options) {
   ConnectionOptions looking = connection_to(options.database);
   looking.read_write = false;  // a standby explains too
   Connection connection(std::move(looking));
-  const Parameter parameters[] = {options.kind, options.id};
-  const Result rows =
-      connection.query("SELECT topic, text, command FROM ql3.ql3_explain($1::text, $2::text)",
-                       parameters, act_limit);
+  const std::vector<Briefing> briefings = options.kind == "dispatch"
+                                              ? brief_dispatches(connection, options.id)
+                                              : std::vector{brief_job(connection, options)};
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
-  bool commands = false;
-  for (int row = 0; row < rows.rows(); ++row) {
-    const std::string topic(rows.text(row, 0));
-    const std::string text(rows.text(row, 1));
-    const Parameter command = rows.optional_text(row, 2);
-    if (options.database.json) {
-      json.push_back({{"topic", topic}, {"text", text}, {"command", nullptr}});
-      if (command) json.back()["command"] = *command;
+  for (const Briefing& briefing : briefings) {
+    const std::vector<oncall::Row> rows = oncall::fetch(
+        connection, "SELECT topic, text, command FROM ql3.ql3_explain($1::text, $2::text)",
+        {options.kind, briefing.id});
+    if (!options.database.json) {
+      if (&briefing != &briefings.front()) fmt::print("\n");
+      print_briefing(briefing, options.database.dsn);
+      print_explain_details(rows);
       continue;
     }
-    fmt::print("{:<9} {}\n", topic, printable(text));
-    if (command) fmt::print("{:<9}   {}\n", "", printable_command(*command));
-    commands |= command.has_value();
+    for (const oncall::Row& row : rows) {
+      json.push_back({{"topic", row[0]}, {"text", row[1]}, {"command", nullptr}});
+      if (row.has(2)) json.back()["command"] = row[2];
+    }
+    // Last, because scripts address the other rows by position.
+    json.push_back({{"topic", "summary"}, {"text", briefing.summary}, {"command", nullptr}});
   }
-  if (commands) fmt::print("\nWhat begins with SELECT is for psql.\n");
   if (options.database.json) fmt::print("{}\n", json_text(json));
   return done;
 }
@@ -51,7 +129,7 @@ const Command explain_command(
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ExplainOptions>();
       app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
-      app.add_option("ID", options->id, "job id, or UUID of the dispatch attempt")->required();
+      app.add_option("ID", options->id, "job id, or a dispatch's UUID or request uid")->required();
       add_database_options(app, options->database);
       app.footer("Example: ql3 explain river 42");
       return [options] { return explain(*options); };

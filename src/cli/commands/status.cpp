@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
@@ -11,10 +12,10 @@
 #include "cli/command.hpp"
 #include "cli/commands/status_views.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/oncall/overview_output.hpp"
 #include "cli/output.hpp"
 #include "client/candidates.hpp"
 #include "client/store_error.hpp"
-#include "core/claim.hpp"
 #include "core/limits.hpp"
 #include "core/state.hpp"
 
@@ -24,6 +25,7 @@ namespace {
 
 constexpr Clock::Length limit = std::chrono::seconds(10);
 
+// The JSON key "kinds": the oldest jobs of each kind by the state of their claim.
 struct KindStatus {
   std::map<std::string, int, std::less<>> by_state;
   int alive = 0;  // their workers were seen: nothing is lost, and they are looked at again
@@ -33,12 +35,12 @@ struct KindStatus {
   // The counts are of the oldest targets only: there are more.
   bool more = false;
 
-  void add(const ObservedTarget& one) {
+  void add(const ObservedTarget& one, bool is_alive) {
     if (one.blind()) {
       blind = one.detail.value_or("unknown");
       return;
     }
-    if (one.state == to_text(state::retry) && says_running(one.detail.value_or(""))) {
+    if (is_alive) {
       ++alive;
       return;
     }
@@ -62,18 +64,36 @@ struct KindStatus {
 
 using Kinds = std::map<std::string, KindStatus>;
 
+using LiveJobs = std::set<std::pair<std::string, std::string>>;
+
+// The kind and id of each live job that look() can meet.
+LiveJobs oldest_live_jobs(Connection& connection, const oncall::Overview& overview) {
+  LiveJobs live;
+  for (const auto& [kind, counts] : overview.kinds) {
+    if (counts.unreadable || counts.jobs.at("alive") == 0) continue;
+    for (const oncall::Job& job :
+         oncall::read_jobs(connection, {.kind = kind, .state = "alive", .limit = page_size_max})) {
+      live.emplace(kind, job.id);
+    }
+  }
+  return live;
+}
+
 // One bounded look over everything; where that did not reach, one more for each kind it met.
-Kinds look(CandidateSource& source, bool& writable, bool& has_more) {
+Kinds look(CandidateSource& source, const LiveJobs& live, bool& writable, bool& has_more) {
+  const auto is_alive = [&](const ObservedTarget& one) {
+    return live.contains({one.target.kind, one.target.id});
+  };
   const Observation all = source.observe(page_size_max, {}, limit);
   writable = all.writable;
   has_more = all.has_more;
   Kinds kinds;
-  for (const ObservedTarget& one : all.rows) kinds[one.target.kind].add(one);
+  for (const ObservedTarget& one : all.rows) kinds[one.target.kind].add(one, is_alive(one));
   if (!all.has_more) return kinds;
   for (auto& [kind, status] : kinds) {
     const Observation own = source.observe(page_size_max, {kind}, limit);
     status = KindStatus();
-    for (const ObservedTarget& one : own.rows) status.add(one);
+    for (const ObservedTarget& one : own.rows) status.add(one, is_alive(one));
     status.more = own.has_more;
   }
   return kinds;
@@ -91,7 +111,7 @@ struct Seen {
   std::optional<std::vector<Section>> views;
 };
 
-void print_status_json(const Seen& seen) {
+void print_status_json(const Seen& seen, const oncall::Overview& overview) {
   const auto& [sources, unattached, kinds, writable, has_more, views] = seen;
   nlohmann::ordered_json json = {
       {"writable", writable}, {"has_more", has_more}, {"kinds", nlohmann::ordered_json::array()}};
@@ -112,49 +132,22 @@ void print_status_json(const Seen& seen) {
   if (views) {
     for (const Section& section : *views) json[section.name] = section.rows;
   }
+  add_overview(json, overview);
   fmt::print("{}\n", json_text(json));
 }
 
-void print_kinds(const Kinds& kinds, bool has_more) {
-  if (kinds.empty()) {
-    fmt::print("every attached source was read and lists nothing\n");
-    return;
-  }
-  fmt::print("{:<20} {:>7} {:>6} {:>9} {}  {}\n", "kind", "listed", "alive", "claimable",
-             fmt::join(state_words, " "), "oldest loss");
-  for (const auto& [kind, status] : kinds) {
-    if (status.blind) {
-      fmt::print("{:<20} blind: its source cannot be read (SQLSTATE {})\n", kind, *status.blind);
-      if (status.listed() == 0) continue;
-    }
-    fmt::print("{:<20} {:>7} {:>6} {:>9}", kind,
-               fmt::format("{}{}", status.listed(), status.more ? "+" : ""), status.alive,
-               status.claimable);
-    for (const std::string_view state : state_words) {
-      fmt::print(" {:>{}}", status.count(state), state.size());
-    }
-    fmt::print("  {}\n", status.oldest.value_or("-"));
-  }
-  if (has_more) {
-    fmt::print(
-        "there is more: counts with + are of the oldest {} of their kind, and a kind whose "
-        "targets are all younger is not shown\n",
-        page_size_max);
-  }
-}
-
-void print_status_text(const Seen& seen) {
-  fmt::print("server: {}\n", seen.writable ? "primary, takes writes"
-                                           : "standby or read-only; what it shows may lag");
-  if (seen.sources) {
-    print_kinds(seen.kinds, seen.has_more);
-  } else if (seen.unattached) {
+void print_status_text(const Seen& seen, const oncall::Overview& overview, const std::string& dsn) {
+  fmt::print("{} (server: {})\n", overview.headline(),
+             seen.writable ? "primary" : "standby or read-only, may lag");
+  if (!overview.kinds.empty()) print_counts(overview);
+  if (seen.unattached) {
     fmt::print("no source of your own is attached\n");
-  } else {
-    fmt::print("the sources are not shown: that takes the profile observer or runtime\n");
+  } else if (seen.sources && seen.kinds.empty() && overview.notes.empty()) {
+    fmt::print("every attached source was read and lists nothing\n");
   }
+  print_job_problems(overview, dsn);
   if (seen.views) {
-    print_sections(*seen.views);
+    print_sections(*seen.views, dsn);
   } else {
     fmt::print("the views are not shown: that takes the profile observer or operator\n");
   }
@@ -169,34 +162,42 @@ bool is_writable(Connection& connection) {
       .boolean(0, 0);
 }
 
-int status(const DatabaseOptions& options) {
-  ConnectionOptions connection;
-  connection.dsn = options.dsn;
+int status(const DatabaseOptions& options, bool check) {
+  ConnectionOptions connection = connection_to(options, "ql3 status");
   // Looking works on a standby too.
   connection.read_write = false;
-  connection.application_name = "ql3 status";
+  connection.on_notice = nullptr;
   Connection reading(connection);
   PgCandidateSource source(std::move(connection));
   Seen seen;
   seen.views = read_sections(reading);
+  const oncall::Overview overview = oncall::read_overview(reading);
+  const LiveJobs live = options.json ? oldest_live_jobs(reading, overview) : LiveJobs();
   try {
-    seen.kinds = look(source, seen.writable, seen.has_more);
+    seen.kinds = look(source, live, seen.writable, seen.has_more);
     seen.sources = true;
   } catch (const StoreError& error) {
     seen.unattached = error.code() == StoreCode::not_possible;
     if ((error.code() != StoreCode::denied && !seen.unattached) || !seen.views) throw;
     seen.writable = is_writable(reading);
   }
-  (options.json ? print_status_json : print_status_text)(seen);
-  return done;
+  if (options.json) {
+    print_status_json(seen, overview);
+  } else {
+    print_status_text(seen, overview, options.dsn);
+  }
+  return check && !overview.problems.empty() ? not_converged : done;
 }
 
 const Command status_command(Group::first_day, "status", "summarize jobs, claims and dispatches",
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);
+                               const CLI::Option* const check = app.add_flag(
+                                   "--check", "exit with status 1 if anything needs attention");
                                app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
-                               return [options] { return status(*options); };
+                               return
+                                   [options, check] { return status(*options, check->as<bool>()); };
                              });
 
 }  // namespace

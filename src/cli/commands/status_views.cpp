@@ -1,10 +1,10 @@
 #include "cli/commands/status_views.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include <fmt/format.h>
 
+#include "cli/oncall/wording.hpp"
 #include "cli/output.hpp"
 #include "client/store_error.hpp"
 #include "core/utf8.hpp"
@@ -21,51 +21,43 @@ struct Query {
   const char* title;
   const char* statement;
   std::vector<std::string> columns;
-  std::string (*next)(const nlohmann::ordered_json& row) = nullptr;  // as in Section
+  decltype(Section::next) next = nullptr;
 };
 
-// One word of a shell's command line.
-std::string shell_word(std::string_view text) {
-  const bool plain = !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view("-_.:/@+").find(c) != std::string_view::npos;
-  });
-  if (plain) return std::string(text);
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
-  return word + "'";
+std::string explained(const std::string& kind, const std::string& id, const std::string& dsn) {
+  return oncall::command_line({{}, "explain", {kind, id}}, dsn);
 }
 
-std::string explained(const nlohmann::ordered_json& row, const char* column) {
-  const std::string id = row[column];
-  return fmt::format("ql3 explain {}{} {}", id.starts_with('-') ? "-- " : "",
-                     row["kind"].get<std::string>(), shell_word(id));
+std::string next_of_job(const nlohmann::ordered_json& row, const std::string& dsn) {
+  return explained(row["kind"], row["id"], dsn);
 }
 
-std::string next_of_parked(const nlohmann::ordered_json& row) {
-  return explained(row, "one_of_them");
-}
-std::string next_of_failing(const nlohmann::ordered_json& row) { return explained(row, "id"); }
-
-std::string next_of_dispatch(const nlohmann::ordered_json& row) {
+std::string next_of_dispatch(const nlohmann::ordered_json& row, const std::string& dsn) {
   const std::string standing = row["standing"];
-  const std::string explain = "ql3 explain dispatch " + row["one_of_them"].get<std::string>();
+  const std::string explain = explained("dispatch", row["one_of_them"], dsn);
   if (standing == "claimed") return {};
   if (standing == "in flight") return "is its ql3 dispatch gone? " + explain;
   return "check outside ql3 whether it happened, then record what you found: " + explain;
 }
 
-std::string next_of_halt(const nlohmann::ordered_json&) { return "ql3 explain dispatch none"; }
+std::string next_of_halt(const nlohmann::ordered_json&, const std::string& dsn) {
+  return explained("dispatch", "none", dsn);
+}
 
 // Ages are whole seconds, as numbers: how an interval looks is the role's choice. A few rows each,
 // so that all of it is one screen.
 const Query queries[] = {
     {"backlog",
-     "met by claims",
+     "",
      "SELECT kind, state, pg_catalog.concat(targets, CASE WHEN more THEN '+' END),"
      " EXTRACT(epoch FROM oldest_age)::bigint, most_failures, paused"
      " FROM ql3.backlog ORDER BY kind, state LIMIT 12",
      {"kind", "state", "targets", "oldest_age", "most_failures", "paused"}},
+    {"expired_claims",
+     "expired claims",
+     "SELECT kind, pg_catalog.concat(targets, CASE WHEN more THEN '+' END) FROM ql3.backlog"
+     " WHERE state = 'expired' ORDER BY kind LIMIT 4",
+     {"kind", "targets"}},
     {"claims",
      "claims by owner",
      "SELECT owner, pg_catalog.count(*),"
@@ -74,20 +66,18 @@ const Query queries[] = {
      " WHERE lease_left > '0' GROUP BY owner ORDER BY 2 DESC, 1 LIMIT 4",
      {"owner", "targets", "longest_held", "least_lease_left"}},
     {"parked",
-     "parked",
+     "",
      "SELECT kind, pg_catalog.count(*), pg_catalog.min(id),"
      " EXTRACT(epoch FROM "
      " pg_catalog.statement_timestamp() - pg_catalog.min(parked_at))::bigint,"
      " coalesce(reason, 'no reason') FROM ql3.parked"
      " GROUP BY kind, 5 ORDER BY 2 DESC, kind LIMIT 4",
-     {"kind", "targets", "one_of_them", "for", "reason"},
-     next_of_parked},
+     {"kind", "targets", "one_of_them", "for", "reason"}},
     {"failing",
-     "failing most",
+     "",
      "SELECT kind, id, state, failure_count, coalesce(max_failures::text, 'never'),"
      " coalesce(detail, '') FROM ql3.failing ORDER BY failure_count DESC, kind, id LIMIT 4",
-     {"kind", "id", "state", "failures", "parks_at", "detail"},
-     next_of_failing},
+     {"kind", "id", "state", "failures", "parks_at", "detail"}},
     // Only recent history is read, so the cost does not grow with it.
     {"crash_loops",
      "jobs that keep killing workers",
@@ -98,7 +88,7 @@ const Query queries[] = {
      " AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'"
      " GROUP BY kind, id HAVING pg_catalog.count(*) > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
      {"kind", "id", "deaths", "since_last"},
-     next_of_failing},
+     next_of_job},
     {"dispatches",
      "dispatches open",
      "SELECT standing, pg_catalog.count(*),"
@@ -179,9 +169,9 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
   return sections;
 }
 
-void print_sections(const std::vector<Section>& sections) {
+void print_sections(const std::vector<Section>& sections, const std::string& dsn) {
   for (const Section& section : sections) {
-    if (section.rows.empty()) continue;
+    if (section.rows.empty() || section.title.empty()) continue;
     // The title takes the place of the first column's name.
     std::vector<std::vector<std::string>> lines = {section.columns};
     lines[0][0] = section.title;
@@ -209,7 +199,7 @@ void print_sections(const std::vector<Section>& sections) {
     }
     if (section.next == nullptr) continue;
     for (const auto& row : section.rows) {
-      const std::string next = section.next(row);
+      const std::string next = section.next(row, dsn);
       if (next.empty()) continue;
       fmt::print("    next: {}\n", printable_command(next));
       break;

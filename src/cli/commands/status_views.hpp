@@ -14,16 +14,16 @@ namespace ql3::cli {
 // One block of the screen: rows of a view, the worst first, at most a few.
 struct Section {
   std::string name;
-  std::string title;
+  std::string title;  // empty: only in JSON, because the overview covers it
   std::vector<std::string> columns;
   nlohmann::ordered_json rows = nlohmann::ordered_json::array();
   // What a person does next about a row, or nothing; shown for the first that has it.
-  std::string (*next)(const nlohmann::ordered_json& row);
+  std::string (*next)(const nlohmann::ordered_json& row, const std::string& dsn);
 };
 
 // Every section, also empty ones. Nothing when the role may not read the views.
 std::optional<std::vector<Section>> read_sections(Connection& connection);
 
-void print_sections(const std::vector<Section>& sections);
+void print_sections(const std::vector<Section>& sections, const std::string& dsn);
 
 }  // namespace ql3::cli

@@ -15,6 +15,7 @@
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
+#include "cli/oncall/overview_output.hpp"
 #include "cli/output.hpp"
 #include "cli/top/feed.hpp"
 #include "cli/top/terminal.hpp"
@@ -39,7 +40,9 @@ int print_once(const TopOptions& options, TopSnapshot seen) {
     model.show(std::move(seen));
     shown.rows.clear();
     for (const TopRow* const row : model.rows()) shown.rows.push_back(*row);
-    fmt::print("{}\n", json_text(to_json(shown)));
+    nlohmann::ordered_json json = to_json(shown);
+    add_overview(json, shown.overview);
+    fmt::print("{}\n", json_text(json));
   } else {
     model.show(std::move(seen));
     for (const std::string& line : model.plain_lines()) fmt::print("{}\n", line);

@@ -1,5 +1,6 @@
 #include "cli/top/feed.hpp"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -51,14 +52,43 @@ std::string word(const Result& rows, int row, int column) {
   return std::string(rows.text(row, column));
 }
 
+void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
+  auto row = std::find_if(rows.begin(), rows.end(), [&](const TopRow& each) {
+    return each.kind == job.kind && each.id == job.id;
+  });
+  if (row == rows.end()) {
+    row = rows.insert(row, {job.state, job.kind, job.id, {}, job.version, 0, job.age, {}});
+  }
+  row->label = job.state;
+  row->detail = fmt::format("{} (checked {})", job.reason, oncall::ago(job.check_age));
+}
+
+// The views know only jobs that were claimed, which those of a lost host never are.
+void add_job_states(Connection& connection, TopSnapshot& seen) {
+  for (TopRow& row : seen.rows) {
+    if (row.state == "manual") row.label = "parked";
+  }
+  for (const auto& [kind, counts] : seen.overview.kinds) {
+    for (const char* const state : {"unknown", "dead"}) {
+      const std::int64_t jobs = counts.jobs.at(state);
+      if (counts.unreadable || jobs == 0) continue;
+      seen.more |= jobs > rows_max;
+      const auto most = static_cast<std::size_t>(std::min<std::int64_t>(jobs, rows_max));
+      for (const oncall::Job& job :
+           oncall::read_jobs(connection, {.kind = kind, .state = state, .limit = most})) {
+        merge_job_row(seen.rows, job);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 ConnectionOptions top_connection(const DatabaseOptions& options) {
-  ConnectionOptions connection;
-  connection.dsn = options.dsn;
+  ConnectionOptions connection = connection_to(options, "ql3 top");
   // Looking works on a standby too.
   connection.read_write = false;
-  connection.application_name = "ql3 top";
+  connection.on_notice = nullptr;
   return connection;
 }
 
@@ -93,6 +123,8 @@ TopSnapshot read_snapshot(Connection& connection) {
     if (++read[one.state] == rows_max) seen.more = true;
     seen.rows.push_back(std::move(one));
   }
+  seen.overview = oncall::read_overview(connection);
+  add_job_states(connection, seen);
   return seen;
 }
 

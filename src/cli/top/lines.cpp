@@ -1,6 +1,6 @@
 // How the model looks: the lines of the screen.
 #include <algorithm>
-#include <map>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -24,20 +24,29 @@ constexpr Column columns[] = {{"state", 9, false},  {"kind", 12, false}, {"id", 
                               {"version", 9, true}, {"fails", 5, true},  {"age", 13, true},
                               {"owner", 20, false}};
 
+// Leaves room for the reason.
+constexpr Column narrow_columns[] = {{"state", 9, false}, {"kind", 12, false}, {"id", 10, false}};
+constexpr int all_columns_width = 140;
+
+std::span<const Column> columns_at(int width) {
+  if (width < all_columns_width) return narrow_columns;
+  return columns;
+}
+
 std::string placed(const std::string& text, const Column& in) {
   const bool fits = in.right && static_cast<int>(text.size()) < in.width;
   return in_columns(fits ? fmt::format("{:>{}}", text, in.width) : text, in.width);
 }
 
-std::string title_line() {
+std::string title_line(int width) {
   std::string line;
-  for (const Column& each : columns) line += placed(each.name, each) + " ";
+  for (const Column& each : columns_at(width)) line += placed(each.name, each) + " ";
   return line + "detail";
 }
 
-std::string line_of(const TopRow& row) {
+std::string line_of(const TopRow& row, int width) {
   const std::string cells[] = {
-      row.state,
+      row.shown_state(),
       row.kind,
       row.id,
       row.version ? std::to_string(*row.version) : "-",
@@ -45,23 +54,27 @@ std::string line_of(const TopRow& row) {
       row.age ? std::string(elapsed_text(*row.age * one_second).view()) : "-",
       row.owner.empty() ? "-" : row.owner};
   std::string line;
-  for (std::size_t at = 0; at < std::size(columns); ++at)
-    line += placed(cells[at], columns[at]) + " ";
+  const std::span<const Column> shown = columns_at(width);
+  for (std::size_t at = 0; at < shown.size(); ++at) line += placed(cells[at], shown[at]) + " ";
   return line + row.detail;
 }
 
-// "job: 3 claimed, 2 manual; …", paused kinds named.
-std::string counts_line(const std::vector<TopCount>& counts) {
-  std::map<std::string, std::string> of_kind;
-  for (const TopCount& each : counts) {
-    std::string& text = of_kind[each.kind + (each.paused ? " (PAUSED)" : "")];
-    text += fmt::format("{}{}{} {}", text.empty() ? "" : ", ", each.targets, each.more ? "+" : "",
-                        each.state);
-  }
+// "job: 300 alive, 2 parked; mail: no jobs"
+std::string counts_line(const oncall::Overview& overview) {
   std::string line;
-  for (const auto& [kind, text] : of_kind)
-    line += fmt::format("{}{}: {}", line.empty() ? "" : "; ", kind, text);
-  return line.empty() ? "nothing that claims have met is listed" : line;
+  for (const auto& [kind, counts] : overview.kinds) {
+    std::string text;
+    for (const char* const state : oncall::job_states) {
+      if (counts.jobs.at(state) == 0) continue;
+      text += fmt::format("{}{}{} {}", text.empty() ? "" : ", ", counts.jobs.at(state),
+                          counts.capped ? "+" : "", state);
+    }
+    if (counts.unreadable) text = "UNREADABLE";
+    line += fmt::format("{}{}{}: {}{}", line.empty() ? "" : "; ", kind,
+                        counts.paused ? " (PAUSED)" : "", text.empty() ? "no jobs" : text,
+                        counts.supervised ? "" : ", NO SUPERVISOR");
+  }
+  return line.empty() ? "no source is attached" : line;
 }
 
 }  // namespace
@@ -78,14 +91,14 @@ std::vector<TopLine> TopModel::head(int width) const {
                   order_words[static_cast<std::size_t>(order_)], reversed_ ? ", reversed" : "",
                   filter_.empty() ? "" : fmt::format(", with \"{}\"", filter_)),
       TopLine::Look::plain);
-  say(counts_line(snapshot_.counts), TopLine::Look::plain);
+  say(counts_line(snapshot_.overview), TopLine::Look::plain);
   for (const std::string& each : snapshot_.halted)
     say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);
   if (!lost_.empty()) {
     say(fmt::format("DATABASE LOST, this is how it stood at {}: {}", snapshot_.at, lost_),
         TopLine::Look::alarm);
   }
-  say(title_line(), TopLine::Look::head);
+  say(title_line(width), TopLine::Look::head);
   return lines;
 }
 
@@ -99,7 +112,7 @@ std::string TopModel::foot() const {
                          *wanted_->version, reason_);
     case Mode::confirm:
       return fmt::format("release {} {} ({}), version {}, because \"{}\"? y/n", wanted_->kind,
-                         wanted_->id, wanted_->state, *wanted_->version, reason_);
+                         wanted_->id, wanted_->shown_state(), *wanted_->version, reason_);
     case Mode::browse: break;
   }
   if (!message_.empty()) return message_;
@@ -118,7 +131,7 @@ std::vector<TopLine> TopModel::lines(int width, int height) {
     first_ = all.size() > page_ ? all.size() - page_ : 0;
   for (std::size_t at = first_; at < first_ + page_; ++at) {
     const bool there = at < all.size();
-    lines.push_back({in_columns(there ? line_of(*all[at]) : "", width),
+    lines.push_back({in_columns(there ? line_of(*all[at], width) : "", width),
                      there && at == selected_ ? TopLine::Look::selected : TopLine::Look::plain});
   }
   // What is asked must be seen on any screen.
@@ -132,7 +145,8 @@ std::vector<std::string> TopModel::plain_lines() const {
   constexpr int any_width = 160;
   std::vector<std::string> lines;
   for (const TopLine& each : head(any_width)) lines.push_back(each.text);
-  for (const TopRow* const row : rows()) lines.push_back(in_columns(line_of(*row), any_width));
+  for (const TopRow* const row : rows())
+    lines.push_back(in_columns(line_of(*row, any_width), any_width));
   for (std::string& each : lines) each.erase(each.find_last_not_of(' ') + 1);
   return lines;
 }

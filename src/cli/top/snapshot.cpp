@@ -7,6 +7,7 @@ nlohmann::ordered_json to_json(const TopSnapshot& snapshot) {
   json rows = json::array();
   for (const TopRow& row : snapshot.rows) {
     rows.push_back({{"state", row.state},
+                    {"label", row.shown_state()},
                     {"kind", row.kind},
                     {"id", row.id},
                     {"owner", row.owner.empty() ? json(nullptr) : json(row.owner)},

@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/oncall/overview.hpp"
+
 namespace ql3::cli {
 
 // A target that is held, waits or is parked, or an attempt at a dispatch that is open.
@@ -22,7 +24,10 @@ struct TopRow {
   // Seconds: held, parked or open for, or since it was lost.
   std::optional<long long> age;
   std::string detail;
+  // The job's state as ql3 status names it; empty for a dispatch or a job that is not listed.
+  std::string label = {};
 
+  const std::string& shown_state() const { return label.empty() ? state : label; }
   bool is_same_as(const TopRow& other) const {
     return kind == other.kind && id == other.id && version.has_value() == other.version.has_value();
   }
@@ -48,6 +53,7 @@ struct TopSnapshot {
   std::vector<TopRow> rows;
   std::vector<TopCount> counts;
   std::vector<std::string> halted;
+  oncall::Overview overview = {};
 };
 
 nlohmann::ordered_json to_json(const TopSnapshot& snapshot);

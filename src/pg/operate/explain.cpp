@@ -10,9 +10,10 @@ namespace {
 constexpr long judgements_shown = 5;
 constexpr long acts_shown = 3;
 
+// A conclusion stores evidence instead of a note.
 constinit statement judgements_of{
-    "SELECT judged_at, owner, disposition, verdict, note, result, version FROM ql3.judgements"
-    " WHERE kind = $1 AND id = $2 ORDER BY judgement_id DESC LIMIT $3",
+    "SELECT judged_at, owner, disposition, verdict, coalesce(note, evidence ->> 'summary'), result, version"
+    " FROM ql3.judgements WHERE kind = $1 AND id = $2 ORDER BY judgement_id DESC LIMIT $3",
     TEXTOID, TEXTOID, INT8OID};
 constinit statement acts_on{
     "SELECT at, actor, role_set, action, reason FROM ql3.audit_events"
@@ -155,7 +156,7 @@ void say_claimable(explanation& to, const target& of) {
   long_text text;
   text << "claimable now: ";
   if (!of.control) {
-    text << "no supervisor has looked at it yet";
+    text << "no supervisor has claimed it yet";
   } else if (of.changed()) {
     text << "its run, status or time of loss is another than at its last claim, so it counts as a new incident";
   } else {

@@ -35,17 +35,12 @@ const char* groupable(const char* column, Oid type) {
   return psprintf("pg_catalog.to_jsonb(s.%s)", column);
 }
 
-// The parts that both survey queries share. $1 and $2 are the position, $3 is the batch size.
-struct survey_text {
-  const char* batch;  // a subquery with the columns id, lost_at, started and the identity columns
-  const char* key;
-  const char* group_by;
-};
+}  // namespace
 
-survey_text survey_text_of(const source_plans& plans, const source& from, bool from_start) {
+survey_text survey_text_of(const source_plans& plans, const source& from, const char* condition, const char* columns) {
   bool const has_name = OidIsValid(optional_column_type(plans.relation, "worker_name"));
   const char* started = "NULL::pg_catalog.timestamptz";
-  const char* selected = "";
+  const char* selected = columns;
   const char* pairs = "";
   const char* group_by = "";
   for (const char* const column : identity_columns) {
@@ -69,11 +64,12 @@ survey_text survey_text_of(const source_plans& plans, const source& from, bool f
       psprintf("pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(%s))::pg_catalog.text", pairs);
   return {psprintf("SELECT s.id, s.lost_at, %s AS started%s FROM %s AS s WHERE s.id IS NOT NULL AND %s"
                    " ORDER BY s.lost_at, s.id LIMIT $3",
-                   started, selected, quote_qualified_identifier(from.schema.data(), from.name.data()),
-                   from_start ? "s.lost_at IS NOT NULL" : after_place(plans)),
+                   started, selected, quote_qualified_identifier(from.schema.data(), from.name.data()), condition),
           psprintf("CASE WHEN pg_catalog.octet_length(%s) <= %d THEN %s ELSE '{}' END", json, worker_key_max, json),
           *group_by == '\0' ? "()" : group_by};
 }
+
+namespace {
 
 const char* workers_query(const survey_text& text) {
   return psprintf(
@@ -112,7 +108,8 @@ rows run_survey(source_plans& plans, const source& from, survey_of what, const s
     set_local("plan_cache_mode", "force_custom_plan", GUC_ACTION_LOCAL);
     if (plan != nullptr) return;
     Oid types[] = {TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTARRAYOID};
-    survey_text const text = survey_text_of(plans, from, !batch.after);
+    survey_text const text =
+        survey_text_of(plans, from, batch.after ? after_place(plans) : "s.lost_at IS NOT NULL", "");
     plan = prepare_on_source(what == survey_of::workers ? workers_query(text) : jobs_query(text), 4, types);
   });
   params given;

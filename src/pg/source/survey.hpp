@@ -36,6 +36,17 @@ struct surveyed_job {
   std::optional<instant> started_at;
 };
 
+// The parts of a query that groups jobs by worker. $3 is the batch size.
+struct survey_text {
+  const char* batch;  // a subquery with the columns id, lost_at, started and the identity columns
+  const char* key;
+  const char* group_by;
+};
+
+// `condition` filters the source, named s. `columns` extends the select list, and is empty or begins with a comma.
+// REQUIRES: inside a leaf.
+survey_text survey_text_of(const source_plans& plans, const source& from, const char* condition, const char* columns);
+
 // The results live in the memory of the call. They are empty if the reader went blind.
 std::span<const surveyed_worker> survey_workers(source_reader& reader, const survey_batch& batch);
 // `workers` is a text[]; without it, the jobs of all workers are returned.

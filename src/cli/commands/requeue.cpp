@@ -1,0 +1,165 @@
+// ql3 requeue: runs the transition for jobs whose worker an operator knows to have stopped.
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/command.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/oncall/jobs.hpp"
+#include "cli/options/database.hpp"
+#include "cli/options/program_words.hpp"
+#include "cli/output.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+struct RequeueOptions {
+  DatabaseOptions database;
+  Consent consent;
+  std::string kind;
+  std::vector<std::string> ids;
+  std::string host;
+  std::string attempt;
+  std::string reason;
+  bool force = false;
+};
+
+struct RequeueItem {
+  oncall::Job job;
+  std::string result = "eligible";
+
+  bool is_eligible() const { return result == "eligible"; }
+};
+
+void check_requeue_options(const RequeueOptions& options) {
+  if (options.kind == "dispatch") {
+    throw std::invalid_argument(
+        "a dispatch is never sent again; record its outcome with ql3 override");
+  }
+  if (options.ids.empty() == options.host.empty())
+    throw std::invalid_argument("give either job ids or --host");
+  if (!options.attempt.empty() && options.ids.size() != 1)
+    throw std::invalid_argument("--attempt needs exactly one job id");
+}
+
+// The server applies the same rules again, under the job's lock.
+std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptions& options) {
+  std::vector<RequeueItem> items;
+  if (!options.host.empty()) {
+    for (oncall::Job& job :
+         oncall::read_jobs(connection, {.kind = options.kind, .host = options.host})) {
+      items.push_back({std::move(job)});
+    }
+  }
+  std::set<std::string> seen;
+  for (const std::string& id : options.ids) {
+    if (!seen.insert(id).second) continue;
+    items.push_back({oncall::read_job(connection, options.kind, id).value_or(oncall::Job())});
+    items.back().job.id = id;
+  }
+  for (auto& [job, result] : items) {
+    if (job.attempt.empty() || (!options.attempt.empty() && job.attempt != options.attempt)) {
+      result = "stale";
+    } else if (job.needs_force && !options.force) {
+      result = job.check_age ? "alive" : "unchecked";
+    }
+  }
+  return items;
+}
+
+bool confirm_requeue(const std::vector<RequeueItem>& items, const Consent& consent) {
+  std::int64_t eligible = 0;
+  for (const RequeueItem& item : items) {
+    if (!item.is_eligible()) continue;
+    ++eligible;
+    if (consent.yes) continue;
+    const oncall::Job& job = item.job;
+    fmt::print(stderr, "{}\n",
+               printable(fmt::format("{}: {}, worker {}, checked {}: {}", job.id, job.state,
+                                     job.worker.name, oncall::ago(job.check_age), job.reason)));
+  }
+  return eligible > 0 &&
+         agreed(consent,
+                fmt::format("requeue {}; a job whose worker is still running would run twice",
+                            oncall::counted(eligible, "job")));
+}
+
+void requeue_item(Connection& connection, RequeueItem& item, const RequeueOptions& options) {
+  try {
+    item.result = oncall::requeue(connection, item.job, options.reason, options.force);
+  } catch (const StoreError& error) {
+    item.result = error.in_doubt() ? "in_doubt" : "failed";
+    // These can be about a single job, which must not hold up the others.
+    const StoreCode code = error.code();
+    if (code != StoreCode::locked && code != StoreCode::failed && code != StoreCode::not_possible)
+      throw;
+    log::warn("job {}: {}", printable(item.job.id), printable(error.server().message));
+  }
+}
+
+void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueOptions& options) {
+  nlohmann::ordered_json json = nlohmann::ordered_json::array();
+  for (const auto& [job, result] : items) {
+    if (options.database.json) {
+      json.push_back(
+          {{"kind", options.kind}, {"id", job.id}, {"attempt", job.attempt}, {"result", result}});
+      continue;
+    }
+    std::string why = oncall::rejection_text(result);
+    if (result == "alive" || result == "unchecked") why += "; --force overrides this";
+    fmt::print("{} {}{}\n", printable(job.id), result,
+               why.empty() ? "" : ": not requeued, because " + why);
+  }
+  if (options.database.json) fmt::print("{}\n", json_text(json));
+}
+
+int requeue_jobs(const RequeueOptions& options) {
+  check_requeue_options(options);
+  Connection connection(connection_to(options.database));
+  std::vector<RequeueItem> items = plan_requeue(connection, options);
+  if (items.empty())
+    log::warn("no job of kind {} is on host {}", options.kind, printable(options.host));
+  const bool confirmed = confirm_requeue(items, options.consent);
+  try {
+    for (RequeueItem& item : items) {
+      if (confirmed && item.is_eligible()) requeue_item(connection, item, options);
+    }
+  } catch (const StoreError&) {
+    print_requeue_results(items, options);
+    throw;
+  }
+  print_requeue_results(items, options);
+  const bool complete = std::all_of(items.begin(), items.end(), [](const RequeueItem& item) {
+    return item.is_eligible() || item.result == "requeued";
+  });
+  return complete && !items.empty() ? done : not_converged;
+}
+
+Run declare_requeue(CLI::App& app) {
+  const auto options = std::make_shared<RequeueOptions>();
+  app.add_option("KIND", options->kind, "kind of job")->required();
+  add_program_words(app, "ID", options->ids, "job ids; omit them with --host")->required(false);
+  app.add_option("--host", options->host, "all jobs on this host, as ql3 status names it")
+      ->check(blank_fault);
+  app.add_option("--attempt", options->attempt, "only the attempt that ql3 explain showed")
+      ->check(blank_fault);
+  app.add_flag("--force", options->force, "also if the worker was alive or never checked");
+  add_reason(app, options->reason);
+  add_consent_options(app, options->consent);
+  add_dsn_option(app, options->database.dsn);
+  app.add_flag("--json", options->database.json, "print the result as JSON");
+  app.footer("Example: ql3 requeue river --host worker-7 --reason 'instance terminated'");
+  return [options] { return requeue_jobs(*options); };
+}
+
+const Command requeue_command(Group::targets, "requeue",
+                              "requeue jobs whose worker you know has stopped", declare_requeue);
+
+}  // namespace
+
+}  // namespace ql3::cli

@@ -1,0 +1,110 @@
+#include "cli/oncall/jobs.hpp"
+
+#include <map>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "client/worker/names.hpp"
+
+namespace ql3::cli::oncall {
+
+WorkerLabel label_worker(const std::string& identity) {
+  const Worker worker = worker_of_columns(identity);
+  const std::string& host = worker.host.empty() ? worker.pod : worker.host;
+  WorkerLabel label{host, normalized_host(host), !worker.incarnation_state.empty()};
+  if (worker.pid != 0) label.name += fmt::format(":{}", worker.pid);
+  const auto columns = nlohmann::json::parse(identity, nullptr, false);
+  if (const auto name = columns.find("worker_name"); name != columns.end() && name->is_string()) {
+    label.name = name->get<std::string>();
+  }
+  if (label.name.empty()) label.name = worker.incarnation;
+  if (label.name.empty()) label.name = "not recorded";
+  return label;
+}
+
+std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
+  // Only the client parses worker names, so with a host it also does the paging.
+  Parameter max_rows;
+  if (filter.limit && !filter.host) max_rows = std::to_string(filter.offset + *filter.limit);
+  std::size_t to_skip = filter.host ? filter.offset : 0;
+  const std::vector<Row> rows = fetch(
+      connection,
+      fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force"
+                  " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer)"
+                  " OFFSET $6::bigint",
+                  age_of("checked_at"), age_of("lost_at")),
+      {filter.kind, filter.id, filter.state, filter.search, max_rows,
+       std::to_string(filter.offset - to_skip)});
+  const std::string host = normalized_host(filter.host.value_or(""));
+  std::map<std::string, WorkerLabel> workers;
+  std::vector<Job> jobs;
+  for (const Row& row : rows) {
+    const auto [worker, is_new] = workers.try_emplace(row[2]);
+    if (is_new) worker->second = label_worker(row[2]);
+    if (filter.host && (host.empty() || worker->second.host != host)) continue;
+    if (to_skip > 0) {
+      --to_skip;
+      continue;
+    }
+    jobs.push_back({filter.kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5),
+                    row[6], row[7], row.number(8), row.flag(9)});
+    if (jobs.size() == filter.limit) break;
+  }
+  return jobs;
+}
+
+std::optional<Job> read_job(Connection& connection, const std::string& kind,
+                            const std::string& id) {
+  std::vector<Job> jobs = read_jobs(connection, {.kind = kind, .id = id});
+  if (jobs.empty()) return std::nullopt;
+  return std::move(jobs.front());
+}
+
+std::string summary_of(const Job& job) {
+  static const std::map<std::string, std::string> meanings = {
+      {"alive", "its worker is running, and no action is needed"},
+      {"unchecked", "there is no current check of its worker"},
+      {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
+      {"dead", "its worker has stopped, and the job has not been requeued yet"},
+      {"parked", "supervisors skip it until an operator releases or requeues it"}};
+  return fmt::format("Job {} is {}: {}.", job.id, job.state, meanings.at(job.state));
+}
+
+std::string summary_of_unlisted(const std::string& id) {
+  return fmt::format("Job {} is not listed by its source, so there is nothing to recover.", id);
+}
+
+std::vector<Suggestion> suggestions_for(const Job& job) {
+  if (job.state == "alive") return {};
+  std::vector<Suggestion> all;
+  if (job.state == "parked") {
+    all.push_back({"To have it checked again",
+                   "release",
+                   {job.kind, job.id},
+                   {"--version", std::to_string(job.version), "--reason", "the cause is fixed"}});
+  }
+  all.push_back({"If you are sure that the worker has stopped",
+                 "requeue",
+                 {job.kind, job.id},
+                 {"--attempt", job.attempt, "--reason", "the worker has stopped"}});
+  if (job.needs_force) all.back().options.emplace_back("--force");
+  return all;
+}
+
+std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force) {
+  return fetch(connection,
+               "SELECT ql3.ql3_requeue($1::text, $2::text, $3::text, $4::text, $5::boolean)",
+               {job.kind, job.id, job.attempt, reason, force ? "true" : "false"})
+      .at(0)[0];
+}
+
+std::string rejection_text(std::string_view result) {
+  if (result == "stale") return "it has changed since it was shown, or is no longer listed";
+  if (result == "alive") return "its worker was alive at the last check";
+  if (result == "unchecked") return "its worker was never checked";
+  if (result == "unchanged") return "it was in that state already";
+  return {};
+}
+
+}  // namespace ql3::cli::oncall

@@ -1,0 +1,59 @@
+// Jobs as an operator sees them. The server decides their state (ql3_jobs).
+#pragma once
+
+#include <array>
+
+#include "cli/oncall/query.hpp"
+
+namespace ql3::cli::oncall {
+
+inline constexpr std::array<const char*, 5> job_states = {"alive", "unchecked", "unknown", "dead",
+                                                          "parked"};
+
+struct WorkerLabel {
+  std::string name;
+  std::string host;     // empty if the worker names none
+  bool tagged = false;  // it runs under a registered ql3 run
+};
+
+// `identity` is the JSON text that the server reports as the worker.
+WorkerLabel label_worker(const std::string& identity);
+
+struct Job {
+  std::string kind;
+  std::string id;
+  std::string state;
+  WorkerLabel worker;
+  std::string reason;
+  Seconds check_age;
+  Seconds age;
+  std::string run_id;
+  std::string attempt;
+  std::int64_t version = 0;
+  bool needs_force = true;
+};
+
+struct JobFilter {
+  std::string kind;
+  Parameter id = {};
+  Parameter state = {};
+  Parameter search = {};
+  Parameter host = {};
+  std::size_t offset = 0;
+  std::optional<std::size_t> limit = {};
+};
+
+std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter);
+std::optional<Job> read_job(Connection& connection, const std::string& kind, const std::string& id);
+
+// The job's state in one sentence.
+std::string summary_of(const Job& job);
+std::string summary_of_unlisted(const std::string& id);
+std::vector<Suggestion> suggestions_for(const Job& job);
+
+// Returns the result of ql3_requeue for `job.attempt`.
+std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force);
+// Why an action with this result changed nothing; empty if it succeeded.
+std::string rejection_text(std::string_view result);
+
+}  // namespace ql3::cli::oncall

@@ -1,0 +1,190 @@
+#include "cli/oncall/overview.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+#include <fmt/format.h>
+
+#include "cli/oncall/dispatches.hpp"
+
+namespace ql3::cli::oncall {
+
+namespace {
+
+constexpr std::size_t undecided_dispatches_max = 100;
+
+// Jobs that need attention, by kind, state, host and reason.
+using JobProblems = std::map<std::array<std::string, 4>, Problem>;
+
+// clang-format off
+enum JobGroupColumn { group_kind, group_state, group_jobs, group_worker, group_reason, group_age,
+                      group_id, group_supervised, group_paused, group_unreadable, group_capped };
+// clang-format on
+
+void describe_kind(Overview& overview, const Row& row) {
+  const std::string kind = row[group_kind];
+  KindCounts& counts = overview.kinds[kind];
+  for (const char* const state : job_states) counts.jobs.try_emplace(state, 0);
+  counts.supervised = row.flag(group_supervised);
+  counts.paused = row.has(group_paused);
+  counts.unreadable = row.has(group_unreadable);
+  counts.capped = row.flag(group_capped);
+  const auto report = [&](const char* state, const char* title, const std::string& reason,
+                          const Suggestion& next) {
+    overview.problems.push_back({Problem::Scope::system, kind, state, title + kind, reason, next});
+  };
+  if (!counts.supervised) {
+    report("unsupervised", "No supervisor is running for ", "jobs of dead workers are not requeued",
+           {{}, "supervise", {}});
+  }
+  if (counts.paused) {
+    report("paused", "Recovery is paused for ", row[group_paused],
+           {{}, "resume", {kind}, {"--reason", "the pause is over"}});
+  }
+  if (counts.unreadable) {
+    report("unreadable", "Cannot read the source of ", row[group_unreadable], {{}, "ready", {}});
+  }
+}
+
+void count_job_group(KindCounts& counts, JobProblems& problems, const Row& row) {
+  const std::string kind = row[group_kind];
+  const std::string state = row[group_state];
+  const WorkerLabel worker = label_worker(row[group_worker]);
+  const std::int64_t jobs = row.number(group_jobs);
+  counts.jobs[state] += jobs;
+  (worker.tagged ? counts.tagged : counts.untagged) += jobs;
+  if (state == "alive") counts.oldest_check = std::max(counts.oldest_check, row.age(group_age));
+  if (state == "alive" || state == "unchecked") return;
+  // A lost host is one problem, although the reasons name each of its workers.
+  const std::string host = state == "parked" ? "" : worker.host;
+  const Problem first{Problem::Scope::jobs,
+                      kind,
+                      state,
+                      {},
+                      row[group_reason],
+                      {{}, "explain", {kind, row[group_id]}},
+                      row[group_id],
+                      host,
+                      0};
+  Problem& problem =
+      problems.try_emplace({kind, state, host, host.empty() ? first.reason : ""}, first)
+          .first->second;
+  problem.count += jobs;
+  problem.check_age = std::max(problem.check_age, row.age(group_age));
+}
+
+void read_job_groups(Connection& connection, Overview& overview) {
+  const std::string statement = fmt::format(
+      "SELECT kind, state, pg_catalog.sum(jobs), worker, reason, {}, pg_catalog.min(example_id),"
+      " supervised, paused, unreadable, capped FROM ql3.ql3_job_groups()"
+      " GROUP BY kind, state, worker, reason, supervised, paused, unreadable, capped"
+      " ORDER BY 1, 7",
+      age_of("pg_catalog.min(checked_at)"));
+  JobProblems problems;
+  for (const Row& row : fetch(connection, statement)) {
+    if (row.has(group_state)) {
+      count_job_group(overview.kinds[row[group_kind]], problems, row);
+    } else {
+      describe_kind(overview, row);
+    }
+  }
+  for (auto& [key, problem] : problems) {
+    problem.title = fmt::format("{} of kind {}{}", counted(problem.count, problem.state + " job"),
+                                problem.kind, problem.host.empty() ? "" : " on " + problem.host);
+    overview.problems.push_back(std::move(problem));
+  }
+}
+
+// ql3 watch does not mirror healthy jobs, but counts them. Reading a relation can run its owner's
+// code, so the owner must be a role that the caller trusts anyway.
+void add_unmirrored_jobs(Connection& connection, Overview& overview) {
+  const char* const find_trusted =
+      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n,"
+      " pg_catalog.pg_extension AS e WHERE n.oid = c.relnamespace AND n.nspname = 'ql3_watch'"
+      " AND c.relname = 'unmirrored_jobs' AND e.extname = 'ql3' AND n.nspowner = c.relowner"
+      " AND pg_catalog.has_schema_privilege(n.oid, 'USAGE')"
+      " AND pg_catalog.has_table_privilege(c.oid, 'SELECT')"
+      " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
+      " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
+  if (fetch(connection, find_trusted).empty()) return;
+  constexpr std::int64_t current_for_seconds = 30;
+  for (const Row& row : fetch(connection, "SELECT kind, jobs, " + age_of("counted_at") +
+                                              " FROM ql3_watch.unmirrored_jobs")) {
+    if (!overview.kinds.contains(row[0])) continue;
+    KindCounts& counts = overview.kinds.at(row[0]);
+    const bool current = counts.supervised && row.has(2) && row.number(2) < current_for_seconds;
+    counts.jobs[current ? "alive" : "unchecked"] += row.number(1);
+    if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
+    overview.notes.push_back(row[0] + ": ql3 watch counts healthy jobs, but does not list them");
+  }
+}
+
+void read_dispatch_problems(Connection& connection, Overview& overview) {
+  overview.sees_dispatches =
+      fetch(connection,
+            "SELECT ql3.may_see('dispatch') AND"
+            " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT')")
+          .at(0)
+          .flag(0);
+  if (!overview.sees_dispatches) return;
+  for (const Row& row :
+       fetch(connection, "SELECT reason FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 1")) {
+    overview.problems.push_back({Problem::Scope::system,
+                                 "dispatch",
+                                 "halted",
+                                 "Dispatch is halted",
+                                 row[0],
+                                 {{}, "explain", {"dispatch", "none"}}});
+  }
+  std::vector<Row> rows =
+      fetch(connection,
+            "SELECT attempt, standing, request_uid, item FROM ql3.dispatches_open"
+            " WHERE standing NOT IN ('claimed', 'in flight') ORDER BY standing, claimed_at LIMIT "
+            "$1::integer",
+            {std::to_string(undecided_dispatches_max + 1)});
+  overview.more_problems = rows.size() > undecided_dispatches_max;
+  if (overview.more_problems) rows.pop_back();
+  for (const Row& row : rows) {
+    overview.problems.push_back({Problem::Scope::dispatch,
+                                 "dispatch",
+                                 row[1],
+                                 fmt::format("Dispatch {} / {}", row[2], row[3]),
+                                 meaning_of_standing(row[1]),
+                                 {{}, "explain", {"dispatch", row[0]}},
+                                 row[0]});
+  }
+}
+
+}  // namespace
+
+std::string KindCounts::count_text(const std::string& state) const {
+  return unreadable ? "?" : fmt::format("{}{}", jobs.at(state), capped ? "+" : "");
+}
+
+std::string Overview::headline() const {
+  if (problems.empty()) return "All clear";
+  if (problems.size() == 1) return "1 item needs attention";
+  return fmt::format("{}{} items need attention", problems.size(), more_problems ? "+" : "");
+}
+
+Overview read_overview(Connection& connection) {
+  Overview overview;
+  read_job_groups(connection, overview);
+  add_unmirrored_jobs(connection, overview);
+  read_dispatch_problems(connection, overview);
+  std::stable_sort(overview.problems.begin(), overview.problems.end(),
+                   [](const Problem& a, const Problem& b) {
+                     return std::tie(a.scope, b.count) < std::tie(b.scope, a.count);
+                   });
+  for (const auto& [kind, counts] : overview.kinds) {
+    if (counts.capped)
+      overview.notes.push_back(kind + ": counts are capped; only the oldest jobs were read");
+    if (counts.tagged > 0 && counts.untagged > 0) {
+      overview.notes.push_back(fmt::format("{}: {} without a known ql3 run tag, {} with one", kind,
+                                           counted(counts.untagged, "running job"), counts.tagged));
+    }
+  }
+  return overview;
+}
+
+}  // namespace ql3::cli::oncall

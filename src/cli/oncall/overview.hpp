@@ -1,0 +1,53 @@
+// The counts and problems that status, top and the web page show.
+#pragma once
+
+#include <map>
+
+#include "cli/oncall/jobs.hpp"
+
+namespace ql3::cli::oncall {
+
+struct KindCounts {
+  std::map<std::string, std::int64_t> jobs;  // has every one of job_states
+  Seconds oldest_check;                      // among live jobs
+  std::int64_t tagged = 0;
+  std::int64_t untagged = 0;
+  bool supervised = false;
+  bool paused = false;
+  bool unreadable = false;
+  bool capped = false;
+
+  // "12", "250000+", or "?" if the source is unreadable.
+  std::string count_text(const std::string& state) const;
+};
+
+// Something that needs attention.
+struct Problem {
+  enum class Scope { system, jobs, dispatch };
+
+  Scope scope;
+  std::string kind;
+  std::string state;
+  std::string title;
+  std::string reason;
+  Suggestion next;
+  std::string id = {};  // a dispatch attempt, or one of the jobs
+  std::string host = {};
+  std::int64_t count = 1;
+  Seconds check_age = {};
+};
+
+struct Overview {
+  std::map<std::string, KindCounts> kinds;
+  std::vector<Problem> problems;
+  bool more_problems = false;
+  bool sees_dispatches = false;
+  std::vector<std::string> notes;
+
+  // "All clear" or "3 items need attention".
+  std::string headline() const;
+};
+
+Overview read_overview(Connection& connection);
+
+}  // namespace ql3::cli::oncall

@@ -1,0 +1,74 @@
+#include "cli/oncall/wording.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <cstdlib>
+
+#include <fmt/format.h>
+
+#include "cli/output.hpp"
+#include "core/elapsed.hpp"
+
+namespace ql3::cli::oncall {
+
+namespace {
+
+std::string quoted_for_shell(std::string_view text) {
+  const bool plain = !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view("-_.:/@+").find(c) != std::string_view::npos;
+  });
+  if (plain) return std::string(text);
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return word + "'";
+}
+
+bool dsn_may_hold_secret(std::string dsn) {
+  for (char& c : dsn) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  for (const char* const part : {"pass", "pwd", "secret", "key", "token", "options", "%"}) {
+    if (dsn.find(part) != std::string::npos) return true;
+  }
+  const std::size_t at = dsn.rfind('@');
+  return at != std::string::npos && dsn.find(':', dsn.find(':') + 1) < at;
+}
+
+std::string suggested_dsn_option(const std::string& dsn) {
+  const auto comes_from = [&](const char* variable) {
+    const char* const value = std::getenv(variable);
+    return value != nullptr && dsn == value;
+  };
+  if (dsn.empty() || comes_from("QL3_DSN")) return {};
+  if (comes_from("DATABASE_URL")) return R"( --dsn "$DATABASE_URL")";
+  // Without the variable, this is rejected instead of reaching another database.
+  if (dsn_may_hold_secret(dsn)) return R"( --dsn "$QL3_DSN")";
+  return " --dsn " + quoted_for_shell(dsn);
+}
+
+}  // namespace
+
+std::string duration_text(std::int64_t seconds) {
+  return seconds < 1 ? "0 s" : std::string(elapsed_text(seconds * one_second).view());
+}
+
+std::string ago(Seconds age) { return age ? duration_text(*age) + " ago" : "never"; }
+
+std::string counted(std::int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+std::string command_line(const Suggestion& suggestion, const std::string& dsn) {
+  std::string operands;
+  bool looks_like_option = false;
+  for (const std::string& word : suggestion.operands) {
+    operands += " " + quoted_for_shell(word);
+    looks_like_option |= word.starts_with('-') || word == "++";
+  }
+  std::string options;
+  for (const std::string& word : suggestion.options) options += " " + quoted_for_shell(word);
+  options += suggested_dsn_option(dsn);
+  return printable_command("ql3 " + suggestion.subcommand +
+                           (looks_like_option ? options + " --" + operands : operands + options));
+}
+
+}  // namespace ql3::cli::oncall

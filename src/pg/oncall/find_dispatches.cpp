@@ -1,0 +1,46 @@
+// ql3_find_dispatches: dispatch attempts by UUID or request uid.
+#include "pg/dispatch/judge.hpp"
+#include "pg/server/result_set.hpp"
+#include "pg/session/session.hpp"
+
+namespace ql3::pg {
+
+namespace {
+
+constinit statement select_found_dispatches{R"sql(
+  SELECT d.attempt, d.request_uid, d.item, coalesce(o.standing, d.state), d.state, d.action,
+         CASE WHEN $2 THEN d.arguments::text END, d.writer, d.writer_outcome, d.judged_outcome, d.override_outcome,
+         d.detail, d.claimed_at
+    FROM (SELECT * FROM ql3.dispatches
+           WHERE attempt = CASE WHEN $1 ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN $1::uuid END
+          UNION ALL
+          SELECT * FROM ql3.dispatches WHERE request_uid = $1) AS d
+    LEFT JOIN ql3.dispatches_open AS o ON o.attempt = d.attempt
+   ORDER BY o.standing IS NULL, d.item, d.attempt_no DESC LIMIT 100
+)sql",
+                                            TEXTOID, BOOLOID};
+
+Datum sql_find_dispatches(FunctionCallInfo fcinfo) {
+  std::string_view const search = arguments(fcinfo).id(0);
+  result_set result(fcinfo);
+  in_reading_session([&] {
+    require_kind(any_profile, dispatch_kind);
+    bool const with_arguments = granted_kinds(runtime | observer).has(dispatch_kind);
+    rows const found = select_found_dispatches.run(params().text(search).boolean(with_arguments));
+    for (int at = 0; at < found.size(); ++at) {
+      result_row row;
+      for (int column = 1; column <= found.descriptor()->natts; ++column) {
+        if (found.is_null(at, column)) row.null();
+        else row.value(found.datum(at, column));
+      }
+      row.into(result);
+    }
+  });
+  return Datum(0);
+}
+
+}  // namespace
+
+}  // namespace ql3::pg
+
+QL3_FUNCTION(ql3_find_dispatches, ql3::pg::sql_find_dispatches)

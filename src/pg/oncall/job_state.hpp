@@ -1,0 +1,58 @@
+// Gives each job the one state that every command and metric shows. See docs/oncall.md.
+#pragma once
+
+#include "pg/oncall/job_batch.hpp"
+#include "pg/recovery/controls.hpp"
+
+namespace ql3::pg {
+
+enum class job_state { alive, unchecked, unknown, dead, parked };
+inline constexpr std::string_view job_state_names[] = {"alive", "unchecked", "unknown", "dead", "parked"};
+
+constexpr std::string_view name_of(job_state value) noexcept { return job_state_names[static_cast<int>(value)]; }
+
+struct job_check {
+  job_state result = job_state::unchecked;
+  std::string_view reason = "no supervisor has checked this job";
+  std::optional<instant> at;
+  bool fresh = false;
+
+  bool needs_force() const noexcept { return result == job_state::alive || result == job_state::unchecked; }
+};
+
+struct job_status {
+  job_state shown;
+  std::string_view reason;
+  job_check last_check;
+  std::int64_t version;
+};
+
+bool is_supervised(std::string_view kind);
+
+// Caches the last worker in the current memory context, which it must not outlive.
+class job_classifier {
+ public:
+  explicit job_classifier(std::string_view kind) : kind_(kind), supervised_(is_supervised(kind)) {}
+
+  job_status classify(const listed_job& job, const std::optional<locked_control>& control);
+  job_status classify(const listed_job& job) { return classify(job, read_control(kind_, job.row.id)); }
+
+ private:
+  void load_worker(std::string_view worker);
+  job_check surveyed_check(const listed_job& job);
+  job_check claimed_check(const locked_control& control) const;
+
+  std::string_view kind_;
+  bool supervised_;
+  instant clock_ = clock_now();
+  std::string_view worker_;
+  job_check worker_check_;
+  std::optional<instant> alive_after_;
+  std::optional<instant> alive_before_;
+};
+
+// Identifies what an operator was shown: this attempt on this worker, parked or not. A control row's version cannot do
+// that, because most jobs have no control row and every check changes the version.
+std::string_view attempt_key(const listed_job& job, const job_status& status);
+
+}  // namespace ql3::pg
