@@ -72,3 +72,8 @@ groups:
         expr: ql3_audit_unsound > 0
         labels: {severity: page}
         annotations: {summary: "the record of operators' acts was changed", runbook: "docs/oncall.md#ql3audittampered"}
+      - alert: Ql3JobsStuck
+        expr: sum by (kind, state) (ql3_source_jobs{state=~"unknown|dead"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/oncall.md#ql3jobsstuck"}

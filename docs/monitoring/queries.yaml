@@ -61,3 +61,35 @@ ql3_audit:
     - last_event:
         usage: "COUNTER"
         description: "Number of the last act"
+
+ql3_source:
+  query: "SELECT kind, state, jobs, capped::int AS capped FROM ql3.job_counts WHERE jobs IS NOT NULL"
+  metrics:
+    - kind:
+        usage: "LABEL"
+        description: "Kind of job"
+    - state:
+        usage: "LABEL"
+        description: "alive, unchecked, unknown, dead or parked"
+    - jobs:
+        usage: "GAUGE"
+        description: "Jobs in this state; absent while the source is unreadable"
+    - capped:
+        usage: "GAUGE"
+        description: "1 if only the oldest 250000 jobs were counted"
+
+ql3_recovery:
+  query: "SELECT kind, count(*) AS jobs, extract(epoch FROM percentile_disc(0.5) WITHIN GROUP (ORDER BY judged_at - lost_at)) AS median_seconds, extract(epoch FROM max(judged_at - lost_at)) AS max_seconds FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent WHERE result = 'concluded' AND kind <> 'dispatch' AND isfinite(lost_at) AND judged_at > statement_timestamp() - interval '1 h' GROUP BY kind"
+  metrics:
+    - kind:
+        usage: "LABEL"
+        description: "Kind of job"
+    - jobs:
+        usage: "GAUGE"
+        description: "Jobs recovered in the last hour, among the latest 10000 history rows"
+    - median_seconds:
+        usage: "GAUGE"
+        description: "Median time from their lost_at to their recovery"
+    - max_seconds:
+        usage: "GAUGE"
+        description: "Longest time from their lost_at to their recovery"

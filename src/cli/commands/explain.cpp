@@ -1,5 +1,6 @@
 // ql3 explain: why a target or a dispatch is in its state, and which call changes that.
 #include <memory>
+#include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -28,6 +29,7 @@ struct Briefing {
   std::string summary;
   std::vector<std::pair<std::string, std::string>> evidence = {};
   std::vector<oncall::Suggestion> suggestions = {};
+  bool alive = false;
 };
 
 Briefing brief_job(Connection& connection, const ExplainOptions& options) {
@@ -46,7 +48,8 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                      {"run", job->run_id},
                      {"evidence", job->reason},
                      {"checked", oncall::ago(job->check_age)}},
-                    suggestions_for(*job)};
+                    suggestions_for(*job),
+                    job->state == "alive"};
   if (job->state == "unknown") {
     briefing.evidence.emplace_back("parking",
                                    fmt::format("at the source's failure limit; with a custom "
@@ -87,9 +90,14 @@ void print_briefing(const Briefing& briefing, const std::string& dsn) {
   }
 }
 
-void print_explain_details(const std::vector<oncall::Row>& rows) {
-  fmt::print("\nDetails (commands that begin with SELECT are for psql):\n");
+void print_explain_details(const std::vector<oncall::Row>& rows, bool alive) {
+  bool first = true;
   for (const oncall::Row& row : rows) {
+    // These rows would call a healthy job lost and claimable.
+    if (alive && (row[0] == "listed" || row[1].starts_with("claimable now"))) continue;
+    if (std::exchange(first, false)) {
+      fmt::print("\nDetails (commands that begin with SELECT are for psql):\n");
+    }
     fmt::print("{:<9} {}\n", row[0], printable(row[1]));
     if (row.has(2)) fmt::print("{:<9}   {}\n", "", printable_command(row[2]));
   }
@@ -110,7 +118,7 @@ int explain(const ExplainOptions& options) {
     if (!options.database.json) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);
-      print_explain_details(rows);
+      print_explain_details(rows, briefing.alive);
       continue;
     }
     for (const oncall::Row& row : rows) {

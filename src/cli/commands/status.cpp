@@ -193,11 +193,11 @@ const Command status_command(Group::first_day, "status", "summarize jobs, claims
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);
-                               const CLI::Option* const check = app.add_flag(
-                                   "--check", "exit with status 1 if anything needs attention");
+                               const auto check = std::make_shared<bool>(false);
+                               app.add_flag("--check", *check,
+                                            "exit with status 1 if anything needs attention");
                                app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
-                               return
-                                   [options, check] { return status(*options, check->as<bool>()); };
+                               return [options, check] { return status(*options, *check); };
                              });
 
 }  // namespace

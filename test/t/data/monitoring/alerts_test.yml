@@ -168,3 +168,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "the record of operators' acts was changed", runbook: "docs/oncall.md#ql3audittampered"}
+  - name: Ql3JobsStuck
+    interval: 1m
+    input_series:
+      - {series: 'ql3_source_jobs{kind="job",state="alive"}', values: '300x20'}
+      - {series: 'ql3_source_jobs{kind="job",state="unknown"}', values: '4x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Ql3JobsStuck}
+      - eval_time: 6m
+        alertname: Ql3JobsStuck
+        exp_alerts:
+          - exp_labels: {severity: page, kind: job, state: unknown}
+            exp_annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/oncall.md#ql3jobsstuck"}
