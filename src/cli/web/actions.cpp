@@ -1,0 +1,191 @@
+// Confirming and performing an operator's action.
+#include "cli/web/values.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+enum class ActionScope { jobs, attempt, kind, dispatching };
+
+struct WebAction {
+  std::string_view name;
+  ActionScope scope;
+  const char* title;
+  const char* consequence;
+};
+
+constexpr const char* override_consequence =
+    "Check the external system first. This only records the outcome: nothing is sent again.";
+
+constexpr WebAction web_actions[] = {
+    {"requeue", ActionScope::jobs, "Requeue",
+     "Make sure that the worker has stopped. If it is still running, the job will run twice."},
+    {"release", ActionScope::jobs, "Check again",
+     "Ends parking or a retry delay. A supervisor requeues the job only if its worker is dead."},
+    {"park", ActionScope::jobs, "Park", "Supervisors skip a parked job, even if its worker dies."},
+    {"succeeded", ActionScope::attempt, "Record as succeeded", override_consequence},
+    {"failed", ActionScope::attempt, "Record as failed", override_consequence},
+    {"not_sent", ActionScope::attempt, "Record as not sent", override_consequence},
+    {"unknown", ActionScope::attempt, "Record as unknown", override_consequence},
+    {"pause", ActionScope::kind, "Pause recovery",
+     "No job of this kind is requeued until you resume."},
+    {"resume", ActionScope::kind, "Resume recovery",
+     "Supervisors requeue the jobs of dead workers again."},
+    {"halt", ActionScope::dispatching, "Halt dispatch",
+     "No new action is permitted until you run ql3 unhalt-dispatch."}};
+
+const WebAction& requested_action(const Fields& fields) {
+  for (const WebAction& action : web_actions) {
+    if (action.name == fields.require("action")) return action;
+  }
+  throw HttpError(400, "This action does not exist.");
+}
+
+std::vector<oncall::Job> selected_jobs(const Fields& fields) {
+  std::vector<oncall::Job> jobs;
+  for (const std::string& each : fields.all("job"))
+    jobs.push_back(parse_selection(fields.require("kind"), each));
+  if (jobs.empty() || jobs.size() > jobs_per_page)
+    throw HttpError(400, "Select between 1 and 100 jobs.");
+  return jobs;
+}
+
+// The current state of what an action other than on jobs applies to.
+Values action_subject(const Visit& visit, const WebAction& action) {
+  if (action.scope != ActionScope::attempt) {
+    return {{"link", "/"},
+            {"name",
+             action.scope == ActionScope::kind ? visit.fields.require("kind") : "All dispatches"}};
+  }
+  const auto attempts = oncall::find_attempts(visit.connection, visit.fields.require("attempt"));
+  if (attempts.empty()) throw HttpError(404, "This dispatch attempt is not stored.");
+  return values_of(attempts.front());
+}
+
+std::string act_on_job(const Visit& visit, const WebAction& action, const oncall::Job& shown) {
+  const std::string reason = visit.fields.require("reason");
+  if (action.name == "requeue") {
+    return oncall::requeue(visit.connection, shown, reason, visit.fields.find("force") == "yes");
+  }
+  // Every check changes the version, so the attempt decides whether the form is stale.
+  const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
+  if (!job || job->attempt != shown.attempt) return "stale";
+  const char* const statement =
+      action.name == "park" ? "SELECT ql3.ql3_park($1::text, $2::text, $3::bigint, $4::text)"
+                            : "SELECT ql3.ql3_release($1::text, $2::text, $3::bigint, $4::text)";
+  const std::string result =
+      oncall::fetch(visit.connection, statement,
+                    {job->kind, job->id, std::to_string(job->version), reason})
+          .at(0)[0];
+  return result == "stale" && action.name == "release" ? "not_waiting" : result;
+}
+
+std::string act_on_subject(const Visit& visit, const WebAction& action) {
+  const Fields& fields = visit.fields;
+  const auto run = [&](const char* statement, std::vector<Parameter> parameters) {
+    parameters.emplace_back(fields.require("reason"));
+    return oncall::fetch(visit.connection, statement, parameters).at(0)[0];
+  };
+  if (action.name == "pause")
+    return run("SELECT ql3.ql3_pause($1::text, $2::text)", {fields.require("kind")});
+  if (action.name == "resume")
+    return run("SELECT ql3.ql3_resume($1::text, $2::text)", {fields.require("kind")});
+  if (action.name == "halt") {
+    // A form that is submitted twice must not leave two halts to end.
+    return run(
+        "SELECT CASE WHEN EXISTS (SELECT FROM ql3.dispatch_halted WHERE reason = $1::text)"
+        " THEN 'unchanged' ELSE 'halted as ' || ql3.ql3_halt_dispatch($1::text)::text END",
+        {});
+  }
+  return run(oncall::override_statement,
+             {fields.require("attempt"), fields.require("state"), std::string(action.name)});
+}
+
+class ActionReport {
+ public:
+  void add(Values item, const std::string& result, const std::string& rejection) {
+    if (rejection.empty()) ++succeeded_;
+    item.emplace("outcome",
+                 rejection.empty() ? "Done: " + result + "." : "Not changed: " + rejection + ".");
+    items_.emplace_back(item);
+  }
+
+  Page page() const {
+    if (succeeded_ == items_.size()) return {"results", "Done", {{"items", items_}}};
+    return {"results",
+            succeeded_ == 0 ? "Nothing was changed" : "Partly done",
+            {{"items", items_}},
+            409};
+  }
+
+ private:
+  ValueList items_;
+  std::size_t succeeded_ = 0;
+};
+
+Page perform_on_jobs(const Visit& visit, const WebAction& action) {
+  ActionReport report;
+  for (const oncall::Job& shown : selected_jobs(visit.fields)) {
+    std::string result;
+    std::string rejection;
+    try {
+      result = act_on_job(visit, action, shown);
+      rejection = result == "not_waiting" ? "it is neither parked nor waiting for a retry"
+                                          : oncall::rejection_text(result);
+    } catch (const StoreError& error) {
+      if (error.server().message.empty() || error.code() == StoreCode::denied ||
+          error.code() == StoreCode::shutting_down)
+        throw;
+      rejection = error.server().message;
+    }
+    const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
+    report.add(job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id), result, rejection);
+  }
+  return report.page();
+}
+
+}  // namespace
+
+Page confirm_action(const Visit& visit) {
+  const WebAction& action = requested_action(visit.fields);
+  ValueList items;
+  bool offers_force = false;
+  if (action.scope == ActionScope::jobs) {
+    for (const oncall::Job& shown : selected_jobs(visit.fields)) {
+      const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
+      Values item = job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
+      const bool stale = !job || job->attempt != shown.attempt;
+      item.emplace("stale", stale);
+      items.emplace_back(item);
+      offers_force |= action.name == "requeue" && !stale && job->needs_force;
+    }
+  } else {
+    items.emplace_back(action_subject(visit, action));
+  }
+  ValueList hidden;
+  for (const char* const name : {"action", "kind", "job", "attempt", "state"}) {
+    for (const std::string& value : visit.fields.all(name))
+      hidden.emplace_back(Values{{"name", name}, {"value", value}});
+  }
+  return {"confirm",
+          action.title,
+          {{"consequence", action.consequence},
+           {"items", items},
+           {"hidden", hidden},
+           {"offers_force", offers_force}}};
+}
+
+Page perform_action(const Visit& visit) {
+  const WebAction& action = requested_action(visit.fields);
+  if (visit.fields.require("reason").find_first_not_of(" \t\r\n") == std::string::npos) {
+    throw HttpError(400, "The reason must not be blank.");
+  }
+  if (action.scope == ActionScope::jobs) return perform_on_jobs(visit, action);
+  const std::string result = act_on_subject(visit, action);
+  ActionReport report;
+  report.add(action_subject(visit, action), result, oncall::rejection_text(result));
+  return report.page();
+}
+
+}  // namespace ql3::cli::web

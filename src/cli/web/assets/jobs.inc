@@ -1,0 +1,54 @@
+{"jobs", R"asset(
+<h1>Jobs</h1>
+<form class="filters" action="/jobs">
+  <label>Kind
+    <select name="kind">{{#kinds}}<option {{#selected}}selected{{/selected}}>{{name}}</option>{{/kinds}}</select>
+  </label>
+  <label>State
+    <select name="state">
+      <option value="">any</option>
+      {{#states}}<option {{#selected}}selected{{/selected}}>{{name}}</option>{{/states}}
+    </select>
+  </label>
+  <label>Host <input name="host" value="{{host}}"></label>
+  <label>Id, worker or reason <input name="q" value="{{q}}"></label>
+  <button>Filter</button>
+</form>
+{{#has_jobs}}
+<form method="post" action="/confirm">
+  {{#can_act}}
+  <div class="bar actions">
+    {{>job_buttons}}
+    {{^all_selected}}<a class="end" href="{{here}}&amp;all=1">Select all on this page</a>{{/all_selected}}
+    {{#all_selected}}<a class="end" href="{{here}}">Select none</a>{{/all_selected}}
+  </div>
+  {{/can_act}}
+  <table class="card">
+    <thead><tr><th>Job</th><th>State</th><th>Worker</th><th>Checked</th><th>Reason</th></tr></thead>
+    <tbody>
+      {{#jobs}}
+      <tr>
+        <td>
+          {{#can_act}}
+          <input type="checkbox" name="job" value="{{selection}}" aria-label="Select job {{id}}"
+                 {{#all_selected}}checked{{/all_selected}}>
+          {{/can_act}}
+          <a href="{{link}}">{{id}}</a>
+        </td>
+        <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
+        <td>{{worker}}</td>
+        <td class="muted">{{checked}}</td>
+        <td class="muted">{{reason}}</td>
+      </tr>
+      {{/jobs}}
+    </tbody>
+  </table>
+</form>
+{{/has_jobs}}
+{{^has_jobs}}<p class="card muted">No listed job matches.</p>{{/has_jobs}}
+<nav class="bar" aria-label="Pages">
+  {{#has_previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/has_previous}}
+  <span class="muted">Page {{page}}</span>
+  {{#has_next}}<a href="{{next}}" rel="next">Next</a>{{/has_next}}
+</nav>
+)asset"},

@@ -1,0 +1,57 @@
+{"overview", R"asset(
+<h1 {{#clear}}data-state="alive"{{/clear}}>{{page_title}}</h1>
+<p class="lead">
+  {{#session}}Read at {{read_at}} UTC.{{/session}}
+  {{#refresh}}<a href="/?still=1">Stop refreshing</a>{{/refresh}}
+  {{^refresh}}<a href="/">Refresh every 5 s</a>{{/refresh}}
+</p>
+{{#banners}}
+<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}<pre>{{command}}</pre></div>
+{{/banners}}
+{{#problems}}
+<a class="card item problem" href="{{link}}" data-state="{{state}}">
+  <span class="badge">{{state}}</span>
+  <div><b>{{title}}</b><p>{{reason}}</p></div>
+  <small>{{checked}}</small>
+</a>
+{{/problems}}
+
+<h2>Jobs by state</h2>
+{{#kinds}}
+<section class="card">
+  <div class="bar">
+    <h3>{{kind}}</h3><small>{{checked}}</small>
+    {{#can_act}}
+    <form class="end" method="post" action="/confirm">
+      <input type="hidden" name="token" value="{{token}}">
+      <input type="hidden" name="kind" value="{{kind}}">
+      {{#paused}}<button name="action" value="resume">Resume…</button>{{/paused}}
+      {{^paused}}<button name="action" value="pause">Pause…</button>{{/paused}}
+    </form>
+    {{/can_act}}
+  </div>
+  <div class="counts">
+    {{#counts}}
+    <a href="{{link}}" {{^zero}}data-state="{{state}}"{{/zero}}><b>{{count}}</b> {{state}}</a>
+    {{/counts}}
+  </div>
+</section>
+{{/kinds}}
+{{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
+{{#notes}}<p class="muted">{{.}}</p>{{/notes}}
+{{#failed_checks}}<p class="card"><b>Failed installation check</b> {{.}}</p>{{/failed_checks}}
+
+<h2>Latest requeues</h2>
+<div class="card">
+  {{#requeues}}
+  <div class="item"><a href="{{link}}">{{name}}</a><p>{{reason}}</p><small>{{when}}</small></div>
+  {{/requeues}}
+  {{^requeues}}<p class="muted">None in recent history.</p>{{/requeues}}
+</div>
+{{#can_act}}{{#sees_dispatches}}
+<form class="bar actions" method="post" action="/confirm">
+  <input type="hidden" name="token" value="{{token}}">
+  <button name="action" value="halt">Halt dispatch…</button>
+</form>
+{{/sees_dispatches}}{{/can_act}}
+)asset"},

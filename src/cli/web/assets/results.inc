@@ -1,0 +1,11 @@
+{"results", R"asset(
+<h1>{{page_title}}</h1>
+<p class="lead"><a href="/">Back to the overview</a></p>
+{{#items}}
+<div class="card item">
+  <a href="{{link}}">{{name}}</a>
+  <div><b>{{outcome}}</b><p>{{summary}}</p></div>
+  {{#state}}<span class="badge" data-state="{{.}}">{{.}}</span>{{/state}}
+</div>
+{{/items}}
+)asset"},

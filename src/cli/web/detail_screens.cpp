@@ -1,0 +1,79 @@
+// One job, and one dispatch attempt.
+#include "cli/web/values.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+constexpr const char* timeline_events = R"sql(
+  (SELECT judged_at AS at, owner AS actor,
+          CASE WHEN result = 'concluded' AND kind = 'dispatch' THEN 'Recorded as ' || verdict
+               WHEN result = 'concluded' THEN 'Recovered'
+               WHEN result = 'expired' THEN 'Claim expired'
+               WHEN result = 'failed' THEN 'Requeue failed'
+               WHEN result = 'parked' OR disposition = 'manual' THEN 'Parked'
+               WHEN times > 1 THEN pg_catalog.concat('Checked ', times, ' times')
+               ELSE 'Checked' END AS event,
+          coalesce(note, evidence ->> 'summary') AS note, evidence::text
+     FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT 50)
+  UNION ALL
+  SELECT at, actor, 'Operator action: ' || action, reason, NULL
+    FROM ql3.audit WHERE kind = $1::text AND id = $2::text)sql";
+
+ValueList read_timeline(Connection& connection, const std::string& kind, const std::string& id) {
+  const std::string statement =
+      "SELECT event, actor, note, evidence,"
+      " pg_catalog.to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS'), " +
+      oncall::age_of("at") + " FROM (" + timeline_events + ") AS events ORDER BY at DESC LIMIT 50";
+  ValueList events;
+  for (const oncall::Row& row : oncall::fetch(connection, statement, {kind, id})) {
+    events.emplace_back(Values{{"event", row[0]},
+                               {"actor", row[1]},
+                               {"note", row[2]},
+                               {"evidence", row[3]},
+                               {"has_evidence", row.has(3)},
+                               {"at", row[4]},
+                               {"when", oncall::ago(row.age(5))}});
+  }
+  return events;
+}
+
+void add_detail_sections(Values& values, const Visit& visit, const std::string& kind,
+                         const std::string& id, std::vector<oncall::Suggestion> suggestions) {
+  suggestions.push_back({"For all details", "explain", {kind, id}});
+  ValueList commands;
+  for (const oncall::Suggestion& each : suggestions) {
+    commands.emplace_back(
+        Values{{"purpose", each.purpose}, {"command", command_line(each, visit.dsn)}});
+  }
+  values.emplace("suggestions", commands);
+  values.emplace("events", read_timeline(visit.connection, kind, id));
+}
+
+}  // namespace
+
+Page job_screen(const Visit& visit) {
+  const std::string kind = visit.fields.require("kind");
+  const std::string id = visit.fields.require("id");
+  const std::optional<oncall::Job> job = oncall::read_job(visit.connection, kind, id);
+  Values values = job ? values_of(*job) : values_of_unlisted(kind, id);
+  if (job && job->age) values.emplace("listed_since", oncall::ago(job->age));
+  add_detail_sections(values, visit, kind, id,
+                      job ? suggestions_for(*job) : std::vector<oncall::Suggestion>());
+  return {"job", "Job " + id, std::move(values)};
+}
+
+Page dispatch_screen(const Visit& visit) {
+  const std::string search =
+      visit.fields.require(visit.fields.find("attempt") ? "attempt" : "request");
+  const std::optional<std::string> item = visit.fields.find("item");
+  for (const oncall::Attempt& attempt : oncall::find_attempts(visit.connection, search)) {
+    if (item && attempt.item != *item) continue;
+    Values values = values_of(attempt);
+    add_detail_sections(values, visit, "dispatch", attempt.uuid, suggestions_for(attempt));
+    return {"dispatch", "Dispatch " + attempt.request, std::move(values)};
+  }
+  throw HttpError(404, "No stored dispatch matches. It may have been pruned.");
+}
+
+}  // namespace ql3::cli::web

@@ -1,0 +1,116 @@
+// The list of jobs, and search results.
+#include <algorithm>
+
+#include "cli/web/values.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+std::vector<std::string> visible_job_kinds(Connection& connection) {
+  std::vector<std::string> kinds;
+  for (const oncall::Row& row :
+       oncall::fetch(connection, "SELECT kind FROM ql3.job_kinds ORDER BY kind")) {
+    kinds.push_back(row[0]);
+  }
+  return kinds;
+}
+
+template <class Names>
+ValueList select_options(const Names& names, const std::string& selected) {
+  ValueList options;
+  for (const auto& name : names)
+    options.emplace_back(Values{{"name", name}, {"selected", name == selected}});
+  return options;
+}
+
+std::size_t requested_page(const Fields& fields) {
+  const std::string text = fields.find("page").value_or("1");
+  if (text.size() > 6 || text[0] == '0' ||
+      text.find_first_not_of("0123456789") != std::string::npos) {
+    throw HttpError(400, "The page must be a number from 1 to 999999.");
+  }
+  return std::stoul(text);
+}
+
+void search_kind(Connection& connection, const std::string& kind, const std::string& id,
+                 ValueList& found) {
+  try {
+    if (const auto job = oncall::read_job(connection, kind, id)) {
+      found.emplace_back(values_of(*job));
+    } else if (!oncall::fetch(
+                    connection,
+                    "SELECT FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT 1",
+                    {kind, id})
+                    .empty()) {
+      found.emplace_back(values_of_unlisted(kind, id));
+    }
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::not_possible) throw;
+    found.emplace_back(Values{{"link", "/"},
+                              {"name", kind},
+                              {"state", "unreadable"},
+                              {"summary", error.server().message}});
+  }
+}
+
+}  // namespace
+
+Page jobs_screen(const Visit& visit) {
+  const Fields& fields = visit.fields;
+  const std::vector<std::string> kinds = visible_job_kinds(visit.connection);
+  if (kinds.empty()) throw HttpError(404, "No source that this role may see is attached.");
+  const std::string kind = fields.find("kind").value_or(kinds.front());
+  const std::size_t page = requested_page(fields);
+  std::vector<oncall::Job> jobs =
+      oncall::read_jobs(visit.connection, {.kind = kind,
+                                           .state = fields.find("state"),
+                                           .search = fields.find("q"),
+                                           .host = fields.find("host"),
+                                           .offset = (page - 1) * jobs_per_page,
+                                           .limit = jobs_per_page + 1});
+  const bool has_next = jobs.size() > jobs_per_page;
+  if (has_next) jobs.pop_back();
+  ValueList rows;
+  for (const oncall::Job& job : jobs) rows.emplace_back(values_of(job));
+
+  QueryFields query = {{"kind", kind}};
+  for (const char* const name : {"state", "q", "host"})
+    query[name] = fields.find(name).value_or("");
+  const auto page_link = [&](std::size_t number) {
+    return link_to("/jobs", query) + "&page=" + std::to_string(number);
+  };
+  return {"jobs",
+          "Jobs",
+          {{"kind", kind},
+           {"kinds", select_options(kinds, kind)},
+           {"states", select_options(oncall::job_states, query["state"])},
+           {"q", query["q"]},
+           {"host", query["host"]},
+           {"jobs", rows},
+           {"has_jobs", !rows.empty()},
+           {"page", std::to_string(page)},
+           {"here", page_link(page)},
+           {"all_selected", fields.find("all").has_value()},
+           {"has_previous", page > 1},
+           {"previous", page_link(page - 1)},
+           {"has_next", has_next},
+           {"next", page_link(page + 1)}}};
+}
+
+Page search_screen(const Visit& visit) {
+  const std::string search = visit.fields.require("q");
+  ValueList found;
+  for (const std::string& kind : visible_job_kinds(visit.connection))
+    search_kind(visit.connection, kind, search, found);
+  if (oncall::fetch(visit.connection, "SELECT ql3.may_see('dispatch')").at(0).flag(0)) {
+    for (const oncall::Attempt& each : oncall::find_attempts(visit.connection, search))
+      found.emplace_back(values_of(each));
+  }
+  return {"results",
+          (found.empty() ? "Nothing matches " : "Results for ") + search,
+          {{"items", found}}};
+}
+
+}  // namespace ql3::cli::web

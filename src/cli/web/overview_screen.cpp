@@ -1,0 +1,88 @@
+#include "cli/oncall/overview.hpp"
+#include "cli/web/values.hpp"
+#include "core/utf8.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+constexpr std::size_t problems_shown_max = 200;
+
+std::string problem_link(const oncall::Problem& problem) {
+  if (problem.kind == "dispatch") return link_to("/dispatch", {{"attempt", problem.id}});
+  if (problem.count == 1) return job_link(problem.kind, problem.id);
+  const std::string search(problem.host.empty() ? cut_text(problem.reason, 255) : "");
+  return link_to(
+      "/jobs",
+      {{"kind", problem.kind}, {"state", problem.state}, {"host", problem.host}, {"q", search}});
+}
+
+Values problem_values(const oncall::Problem& problem, const std::string& dsn) {
+  return {{"title", problem.title},
+          {"state", problem.state},
+          {"reason", problem.reason},
+          {"link", problem_link(problem)},
+          {"command", command_line(problem.next, dsn)},
+          {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
+}
+
+Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
+  ValueList cells;
+  for (const char* const state : oncall::job_states) {
+    cells.emplace_back(Values{{"state", state},
+                              {"count", counts.count_text(state)},
+                              {"zero", counts.jobs.at(state) == 0},
+                              {"link", link_to("/jobs", {{"kind", kind}, {"state", state}})}});
+  }
+  return {{"kind", kind},
+          {"counts", cells},
+          {"paused", counts.paused},
+          {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
+}
+
+// Only recent history is read, so the cost does not grow with it.
+ValueList latest_requeues(Connection& connection) {
+  const std::string statement =
+      "SELECT kind, id, coalesce(evidence ->> 'summary', note, 'by ' || owner), " +
+      oncall::age_of("judged_at") +
+      " FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent"
+      " WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
+  ValueList requeues;
+  for (const oncall::Row& row : oncall::fetch(connection, statement)) {
+    requeues.emplace_back(Values{{"name", row[0] + " " + row[1]},
+                                 {"link", job_link(row[0], row[1])},
+                                 {"reason", row[2]},
+                                 {"when", oncall::ago(row.age(3))}});
+  }
+  return requeues;
+}
+
+}  // namespace
+
+Page overview_screen(const Visit& visit) {
+  const oncall::Overview overview = oncall::read_overview(visit.connection);
+  ValueList notes(overview.notes.begin(), overview.notes.end());
+  ValueList banners;
+  ValueList problems;
+  for (const oncall::Problem& problem : overview.problems) {
+    if (problems.size() == problems_shown_max) {
+      notes.emplace_back("The list of problems is capped; ql3 status --json has the rest.");
+      break;
+    }
+    ValueList& list = problem.scope == oncall::Problem::Scope::system ? banners : problems;
+    list.emplace_back(problem_values(problem, visit.dsn));
+  }
+  ValueList kinds;
+  for (const auto& [kind, counts] : overview.kinds) kinds.emplace_back(kind_values(kind, counts));
+  return {"overview",
+          overview.headline(),
+          {{"banners", banners},
+           {"problems", problems},
+           {"clear", overview.problems.empty()},
+           {"kinds", kinds},
+           {"notes", notes},
+           {"sees_dispatches", overview.sees_dispatches},
+           {"requeues", latest_requeues(visit.connection)}}};
+}
+
+}  // namespace ql3::cli::web

@@ -1,0 +1,23 @@
+// Renders the embedded Mustache templates. Every value is HTML-escaped.
+#pragma once
+
+#include <kainjow/mustache.hpp>
+
+#include "cli/web/http.hpp"
+
+namespace ql3::cli::web {
+
+using Values = kainjow::mustache::object;
+using ValueList = kainjow::mustache::list;
+
+struct Page {
+  std::string name;  // of the template
+  std::string title;
+  Values values;
+  int status = 200;
+};
+
+Response render(Page page);
+Response stylesheet();
+
+}  // namespace ql3::cli::web

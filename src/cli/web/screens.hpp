@@ -1,0 +1,28 @@
+// The screens of ql3 web. See docs/web.md.
+#pragma once
+
+#include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/jobs.hpp"
+#include "cli/web/page.hpp"
+
+namespace ql3::cli::web {
+
+inline constexpr std::size_t jobs_per_page = 100;
+
+struct Visit {
+  Connection& connection;
+  const Fields& fields;
+  const std::string& dsn;  // for suggested commands
+};
+
+Page overview_screen(const Visit& visit);
+Page jobs_screen(const Visit& visit);
+Page job_screen(const Visit& visit);
+Page dispatch_screen(const Visit& visit);
+Page search_screen(const Visit& visit);
+
+// An action takes two POST requests: the first only asks for a reason.
+Page confirm_action(const Visit& visit);
+Page perform_action(const Visit& visit);
+
+}  // namespace ql3::cli::web

@@ -1,0 +1,130 @@
+#include "cli/web/site.hpp"
+
+#include "cli/web/screens.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+struct WebRoute {
+  const char* method;
+  const char* path;
+  Page (*screen)(const Visit&);
+};
+
+constexpr WebRoute web_routes[] = {
+    {"GET", "/", overview_screen},     {"GET", "/jobs", jobs_screen},
+    {"GET", "/job", job_screen},       {"GET", "/dispatch", dispatch_screen},
+    {"GET", "/search", search_screen}, {"POST", "/confirm", confirm_action},
+    {"POST", "/act", perform_action}};
+
+constexpr const char* web_session_statement =
+    "SELECT CURRENT_USER, pg_catalog.current_database(),"
+    " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
+    " pg_catalog.current_setting('transaction_read_only') = 'on',"
+    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE')";
+
+const WebRoute& find_web_route(const Request& request) {
+  for (const WebRoute& route : web_routes) {
+    if (request.path != route.path) continue;
+    if (request.method == route.method) return route;
+    throw HttpError(405, std::string("This address accepts only ") + route.method + ".");
+  }
+  throw HttpError(404, "This page does not exist.");
+}
+
+Page database_error_page(const StoreError& error, const Request& request) {
+  std::string message = error.server().message.empty() ? error.what() : error.server().message;
+  const auto page = [&](int status, const char* title) {
+    return Page{"error", title, {{"message", message}}, status};
+  };
+  switch (error.code()) {
+    case StoreCode::denied: return page(403, "Permission denied");
+    case StoreCode::unknown_kind: return page(404, "Unknown kind");
+    case StoreCode::bad_text:
+    case StoreCode::invalid: return page(400, "Invalid request");
+    case StoreCode::not_possible: return page(409, "Not possible now");
+    default: break;
+  }
+  if (request.path == "/act")
+    message += ". The action may have been applied: check before you repeat it.";
+  return page(503, "The database is unavailable");
+}
+
+}  // namespace
+
+Site::Site(SiteOptions options) : options_(std::move(options)) {
+  options_.connection.read_write = false;
+  Connection connection(options_.connection);
+  oncall::fetch(connection, "SELECT FROM ql3.job_kinds");
+  failed_checks(connection);
+}
+
+// ql3_ready compares the whole catalog, which is too slow for every refresh.
+std::vector<std::string> Site::failed_checks(Connection& connection) {
+  const std::lock_guard lock(checks_mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  if (now < checks_expire_) return failed_checks_;
+  failed_checks_.clear();
+  for (const oncall::Row& row : oncall::fetch(
+           connection,
+           "SELECT check_name, detail FROM ql3.ql3_ready() WHERE NOT ok AND level = 'error'")) {
+    failed_checks_.push_back(row[0] + ": " + row[1]);
+  }
+  checks_expire_ = now + std::chrono::minutes(1);
+  return failed_checks_;
+}
+
+Page Site::open_screen(const Request& request) {
+  access_.require_session(request);
+  const WebRoute& route = find_web_route(request);
+  const bool is_action = request.method == "POST";
+  if (is_action) {
+    access_.require_own_form(request);
+    if (!options_.allow_actions)
+      throw HttpError(403, "This page is read-only. Restart ql3 web with --allow-actions.");
+  }
+  Connection connection(options_.connection);
+  const oncall::Row session = oncall::fetch(connection, web_session_statement).at(0);
+  const bool standby = session.flag(3);
+  const bool is_operator = session.flag(4);
+  if (is_action && standby)
+    throw HttpError(409, "This server is a standby or read-only. Connect to the primary.");
+  if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
+
+  Page page = route.screen({connection, request.fields, options_.dsn});
+  page.values.emplace(
+      "session", Values{{"role", session[0]}, {"database", session[1]}, {"read_at", session[2]}});
+  page.values.emplace("standby", standby);
+  page.values.emplace("can_act", options_.allow_actions && is_operator && !standby);
+  page.values.emplace("token", access_.form_token());
+  if (request.path == "/") {
+    const std::vector<std::string> checks = failed_checks(connection);
+    page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
+  }
+  return page;
+}
+
+Response Site::handle(const Request& request) {
+  // Another name that resolves to this machine is a DNS rebinding attempt.
+  if (loopback_name(request.host).empty())
+    throw HttpError(403, "The Host header must be localhost, 127.0.0.1 or [::1].");
+  Page page;
+  try {
+    if (request.method == "GET" && request.path == "/style.css") return stylesheet();
+    if (request.method == "GET" && request.path == "/login") return access_.log_in(request);
+    page = open_screen(request);
+  } catch (const HttpError& error) {
+    return render({"error",
+                   error.status == 401 ? "Login required" : "Request rejected",
+                   {{"message", error.what()}},
+                   error.status});
+  } catch (const StoreError& error) {
+    page = database_error_page(error, request);
+  }
+  page.values.emplace("refresh", request.path == "/" && !request.fields.find("still"));
+  return render(std::move(page));
+}
+
+}  // namespace ql3::cli::web

@@ -1,0 +1,64 @@
+#include "cli/web/values.hpp"
+
+namespace ql3::cli::web {
+
+std::string job_link(const std::string& kind, const std::string& id) {
+  return link_to("/job", {{"kind", kind}, {"id", id}});
+}
+
+Values values_of(const oncall::Job& job) {
+  return {{"link", job_link(job.kind, job.id)},
+          {"name", job.kind + " " + job.id},
+          {"state", job.state},
+          {"summary", summary_of(job)},
+          {"kind", job.kind},
+          {"id", job.id},
+          {"listed", true},
+          {"worker", job.worker.name},
+          {"reason", job.reason},
+          {"run", job.run_id},
+          {"checked", oncall::ago(job.check_age)},
+          {"selection", selection_of(job)}};
+}
+
+Values values_of_unlisted(const std::string& kind, const std::string& id) {
+  return {{"link", job_link(kind, id)},
+          {"name", kind + " " + id},
+          {"state", "not listed"},
+          {"summary", oncall::summary_of_unlisted(id)},
+          {"kind", kind}};
+}
+
+Values values_of(const oncall::Attempt& attempt) {
+  const auto or_none = [](const std::string& text) { return text.empty() ? "none" : text; };
+  return {{"link", link_to("/dispatch", {{"attempt", attempt.uuid}})},
+          {"name", attempt.request + " / " + attempt.item},
+          {"state", attempt.standing},
+          {"summary", summary_of(attempt)},
+          {"attempt", attempt.uuid},
+          {"action", attempt.action},
+          {"arguments", attempt.arguments},
+          {"caller", attempt.caller},
+          {"began", oncall::ago(attempt.age)},
+          {"caller_outcome", or_none(attempt.caller_outcome)},
+          {"probe_outcome", or_none(attempt.probe_outcome)},
+          {"operator_outcome", or_none(attempt.operator_outcome)},
+          {"detail", or_none(attempt.detail)},
+          {"undecided", attempt.is_undecided()}};
+}
+
+std::string selection_of(const oncall::Job& job) {
+  return job.attempt + ":" + percent_encode(job.id);
+}
+
+oncall::Job parse_selection(const std::string& kind, const std::string& selection) {
+  const std::size_t colon = selection.find(':');
+  if (colon == std::string::npos) throw HttpError(400, "A selected job has no attempt.");
+  oncall::Job job;
+  job.kind = kind;
+  job.attempt = selection.substr(0, colon);
+  job.id = percent_decode(selection.substr(colon + 1));
+  return job;
+}
+
+}  // namespace ql3::cli::web

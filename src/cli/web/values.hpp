@@ -1,0 +1,19 @@
+// Template values that several screens use.
+#pragma once
+
+#include "cli/web/screens.hpp"
+
+namespace ql3::cli::web {
+
+std::string job_link(const std::string& kind, const std::string& id);
+
+// Both have link, name, state and summary.
+Values values_of(const oncall::Job& job);
+Values values_of(const oncall::Attempt& attempt);
+Values values_of_unlisted(const std::string& kind, const std::string& id);
+
+// A form names a job as ATTEMPT:ID. The id is encoded because browsers change line breaks.
+std::string selection_of(const oncall::Job& job);
+oncall::Job parse_selection(const std::string& kind, const std::string& selection);
+
+}  // namespace ql3::cli::web
