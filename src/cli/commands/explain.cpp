@@ -1,4 +1,5 @@
 // ql3 explain: why a target or a dispatch is in its state, and which call changes that.
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -29,7 +30,7 @@ struct Briefing {
   std::string summary;
   std::vector<std::pair<std::string, std::string>> evidence = {};
   std::vector<oncall::Suggestion> suggestions = {};
-  bool alive = false;
+  bool checked = false;
 };
 
 Briefing brief_job(Connection& connection, const ExplainOptions& options) {
@@ -49,7 +50,7 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                      {"evidence", job->reason},
                      {"checked", oncall::ago(job->check_age)}},
                     suggestions_for(*job),
-                    job->state == "alive"};
+                    job->check_age.has_value()};
   if (job->state == "unknown") {
     briefing.evidence.emplace_back("parking",
                                    fmt::format("at the source's failure limit; with a custom "
@@ -90,11 +91,14 @@ void print_briefing(const Briefing& briefing, const std::string& dsn) {
   }
 }
 
-void print_explain_details(const std::vector<oncall::Row>& rows, bool alive) {
+void print_explain_details(const std::vector<oncall::Row>& rows, bool checked) {
+  const bool unclaimed = std::none_of(rows.begin(), rows.end(),
+                                      [](const oncall::Row& row) { return row[0] == "control"; });
   bool first = true;
   for (const oncall::Row& row : rows) {
-    // These rows would call a healthy job lost and claimable.
-    if (alive && (row[0] == "listed" || row[1].starts_with("claimable now"))) continue;
+    // A survey checks jobs without claiming them, and these rows would call such a job lost.
+    if (checked && unclaimed && (row[0] == "listed" || row[1].starts_with("claimable now")))
+      continue;
     if (std::exchange(first, false)) {
       fmt::print("\nDetails (commands that begin with SELECT are for psql):\n");
     }
@@ -118,7 +122,7 @@ int explain(const ExplainOptions& options) {
     if (!options.database.json) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);
-      print_explain_details(rows, briefing.alive);
+      print_explain_details(rows, briefing.checked);
       continue;
     }
     for (const oncall::Row& row : rows) {

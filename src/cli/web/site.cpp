@@ -23,7 +23,8 @@ constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"
     " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
     " pg_catalog.current_setting('transaction_read_only') = 'on',"
-    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE')";
+    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE'),"
+    " pg_catalog.to_regnamespace('ql3_watch') IS NOT NULL";
 
 const WebRoute& find_web_route(const Request& request) {
   for (const WebRoute& route : web_routes) {
@@ -96,6 +97,7 @@ Page Site::open_screen(const Request& request) {
   Page page = route.screen({connection, request.fields, options_.dsn});
   page.values.emplace(
       "session", Values{{"role", session[0]}, {"database", session[1]}, {"read_at", session[2]}});
+  page.values.emplace("relayed", request.path == "/act" && session.flag(5));
   page.values.emplace("standby", standby);
   page.values.emplace("can_act", options_.allow_actions && is_operator && !standby);
   page.values.emplace("token", access_.form_token());

@@ -85,6 +85,7 @@ job_check job_classifier::claimed_check(const locked_control& control) const {
 
 job_status job_classifier::classify(const listed_job& job, const std::optional<locked_control>& control) {
   job_check check = surveyed_check(job);
+  bool const was_released = !check.fresh && control && control->control.st == state::available;
   bool const is_alive = check.fresh && check.result == job_state::alive;
   if (!is_alive && control && control->is_incident_of(job.row)) check = decisive_check(check, claimed_check(*control));
   job_status status{check.result, check.reason, check, control ? control->control.version : 0};
@@ -94,6 +95,9 @@ job_status job_classifier::classify(const listed_job& job, const std::optional<l
   } else if (check.result == job_state::alive && !check.fresh) {
     status.shown = job_state::unchecked;
     status.reason = "the worker was alive at the last check, which is out of date";
+  } else if (check.result == job_state::unknown && was_released) {
+    status.shown = job_state::unchecked;
+    status.reason = "the job was released and waits for its next check";
   }
   return status;
 }

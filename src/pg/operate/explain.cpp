@@ -156,7 +156,7 @@ void say_claimable(explanation& to, const target& of) {
   long_text text;
   text << "claimable now: ";
   if (!of.control) {
-    text << "no supervisor has claimed it yet";
+    text << "no supervisor has looked at it yet";
   } else if (of.changed()) {
     text << "its run, status or time of loss is another than at its last claim, so it counts as a new incident";
   } else {
