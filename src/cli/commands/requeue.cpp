@@ -66,7 +66,7 @@ std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptio
     if (job.attempt.empty() || (!options.attempt.empty() && job.attempt != options.attempt)) {
       result = "stale";
     } else if (job.needs_force && !options.force) {
-      result = job.check_age ? "alive" : "unchecked";
+      result = job.was_alive() ? "alive" : "unchecked";
     }
   }
   return items;

@@ -68,7 +68,9 @@ std::string summary_of(const Job& job) {
       {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "supervisors skip it until an operator releases or requeues it"}};
-  return fmt::format("Job {} is {}: {}.", job.id, job.state, meanings.at(job.state));
+  return fmt::format(
+      "Job {} is {}: {}{}.", job.id, job.state, meanings.at(job.state),
+      job.state == "parked" && job.was_alive() ? "; its worker was alive at the last check" : "");
 }
 
 std::string summary_of_unlisted(const std::string& id) {
@@ -83,6 +85,7 @@ std::vector<Suggestion> suggestions_for(const Job& job) {
                    "release",
                    {job.kind, job.id},
                    {"--version", std::to_string(job.version), "--reason", "the cause is fixed"}});
+    if (job.was_alive()) return all;
   }
   all.push_back({"If you are sure that the worker has stopped",
                  "requeue",

@@ -31,6 +31,8 @@ struct Job {
   std::string attempt;
   std::int64_t version = 0;
   bool needs_force = true;
+
+  bool was_alive() const { return needs_force && check_age; }
 };
 
 struct JobFilter {

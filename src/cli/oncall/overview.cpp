@@ -35,7 +35,7 @@ void describe_kind(Overview& overview, const Row& row) {
   };
   if (!counts.supervised) {
     report("unsupervised", "No supervisor is running for ", "jobs of dead workers are not requeued",
-           {{}, "supervise", {}});
+           {{}, "supervise", {}, {"--help"}});
   }
   if (counts.paused) {
     report("paused", "Recovery is paused for ", row[group_paused],

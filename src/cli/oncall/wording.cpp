@@ -66,7 +66,7 @@ std::string command_line(const Suggestion& suggestion, const std::string& dsn) {
   }
   std::string options;
   for (const std::string& word : suggestion.options) options += " " + quoted_for_shell(word);
-  options += suggested_dsn_option(dsn);
+  if (options != " --help") options += suggested_dsn_option(dsn);
   return printable_command("ql3 " + suggestion.subcommand +
                            (looks_like_option ? options + " --" + operands : operands + options));
 }
