@@ -1,5 +1,6 @@
 #include "pg/session/session.hpp"
 
+#include "pg/server/time_zone.hpp"
 #include "pg/session/installation.hpp"
 
 extern "C" {
@@ -21,7 +22,6 @@ struct setting {
 constexpr setting plain[] = {
     {"DateStyle", "ISO"},
     {"IntervalStyle", "postgres"},
-    {"TimeZone", "UTC"},
     {"quote_all_identifiers", "off"},
     {"bytea_output", "hex"},
     {"standard_conforming_strings", "on"},
@@ -75,6 +75,7 @@ own_table& session::table(const own_table::description& what) {
 void session::print_plainly() {
   call([] {
     for (const setting& each : plain) set_local(each.name, each.value, GUC_ACTION_SAVE);
+    set_local("TimeZone", pinned_time_zone(), GUC_ACTION_SAVE);
   });
 }
 
