@@ -22,6 +22,7 @@
 #include "cli/options/choice.hpp"
 #include "cli/options/usage_error.hpp"
 #include "cli/output.hpp"
+#include "cli/watch/routing.hpp"
 #include "client/input/secrets.hpp"
 
 // libldap and librtmp, which come with our libraries and are not used here, link GnuTLS. Its
@@ -74,6 +75,7 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   }
   log::set_least(level);
   apply_database_url_fallback(*program.get_subcommands().front());
+  run = watch::route_command(*program.get_subcommands().front(), run);
   return std::nullopt;
 }
 

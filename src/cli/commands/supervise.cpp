@@ -25,6 +25,7 @@
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/report_output.hpp"
 #include "cli/supervise/service_manager.hpp"
+#include "cli/supervise/supervise.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {
@@ -32,8 +33,9 @@ namespace ql3::cli {
 namespace {
 
 constexpr char supervise_codes[] =
-    "Exit codes: 0 done, converged; 1 not converged; 2 usage; 3 not ready, or every kind it asks "
-    "for is paused; 4 database unreachable, or none that takes writes.";
+    "Exit codes: 0 success; 1 jobs remain; 2 usage error; 3 database not ready, or every kind is "
+    "paused; 4 database unreachable or read-only.\n"
+    "Example: ql3 supervise --probe river=process:";
 
 // Prints the passes of all cells, a whole line at a time. Text leaves out an idle pass that is
 // like the idle one before; JSON has every pass.
@@ -154,7 +156,18 @@ class Ends {
   _exit(code);
 }
 
-int supervise(const SuperviseOptions& given) {
+// Without an address the port would be open to everybody.
+std::string address_fault(const std::string& text) {
+  const std::size_t colon = text.rfind(':');
+  const bool good = colon != std::string::npos && colon > 0 && colon + 1 < text.size() &&
+                    text.find(',') == std::string::npos &&
+                    text.find_first_not_of("0123456789", colon + 1) == std::string::npos;
+  return good ? std::string() : "an address and a port, like 127.0.0.1:9188";
+}
+
+}  // namespace
+
+int supervise(const SuperviseOptions& given, const CellStores& stores) {
   SuperviseOptions options = given;
   options.instance = default_owner();
   if (options.owner) {
@@ -176,7 +189,7 @@ int supervise(const SuperviseOptions& given) {
   std::deque<Cell> cells;
   for (const std::string& dsn : options.dsns) {
     const std::size_t at = cells.size();
-    cells.emplace_back(static_cast<int>(at) + 1, dsn, options, probes, pulses[at]);
+    cells.emplace_back(static_cast<int>(at) + 1, dsn, options, probes, pulses[at], stores);
   }
   const std::stop_callback at_drain(signals.shutdown().drain,
                                     [&manager] { manager.tell("STOPPING=1"); });
@@ -215,72 +228,69 @@ int supervise(const SuperviseOptions& given) {
   return ends.worst();
 }
 
-// Without an address the port would be open to everybody.
-std::string address_fault(const std::string& text) {
-  const std::size_t colon = text.rfind(':');
-  const bool good = colon != std::string::npos && colon > 0 && colon + 1 < text.size() &&
-                    text.find(',') == std::string::npos &&
-                    text.find_first_not_of("0123456789", colon + 1) == std::string::npos;
-  return good ? std::string() : "an address and a port, like 127.0.0.1:9188";
+void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
+  constexpr Milliseconds second = std::chrono::seconds(1);
+  app.add_option("--owner", options.owner,
+                 "name of this supervisor (default: host, process ID and a random suffix)");
+  add_probe_options(app, options);
+  app.add_option("--kind", options.kinds,
+                 "supervise only this kind; may be repeated (default: every kind with a probe)")
+      ->allow_extra_args(false);
+  app.add_option("--page", options.page_size,
+                 "jobs per batch (default 16, growing to 128 while checks are fast)")
+      ->check(CLI::Range(page_size_min, page_size_max));
+  add_duration(app, "--lease", options.lease, second, Milliseconds(lease_max / 1000),
+               "how long a claim lasts without renewal (default 30s)");
+  add_duration(app, "--interval", options.interval, Milliseconds(10), std::chrono::hours(1),
+               "pause between passes, +-20% (default 1s); none after a full batch");
+  add_duration(app, "--recheck", options.recheck, second, Milliseconds(retry_delay_max / 1000),
+               "maximum time between checks of a running job (default 10s)");
+  add_duration(app, "--probe-timeout", options.probe_timeout, Milliseconds(1),
+               ProbeRegistry::timeout_max,
+               "time limit of a probe (default 5s, less with a short lease)");
+  add_duration(app, "--grace", options.grace, Milliseconds(0), std::chrono::minutes(5),
+               "time for a running probe to finish after SIGTERM (default 15s)");
+  CLI::Option* const once =
+      app.add_flag("--once", options.once, "run one pass; exit with 1 if jobs remain");
+  app.add_flag("--until-converged", options.until_converged,
+               "run until no jobs remain; exit with 1 after --max-passes")
+      ->excludes(once);
+  app.add_option("--max-passes", options.max_passes, "pass limit of --until-converged")
+      ->check(CLI::Range(1, 1'000'000))
+      ->capture_default_str();
+  app.add_option_function<std::string>(
+         "--at-most", [&options](const std::string& text) { options.at_most = parse_rate(text); },
+         "limit the requeue rate, such as 100/min (or /s, /h); other jobs wait")
+      ->check([](const std::string& text) {
+        return parse_rate(text) ? std::string() : "a number and /s, /min or /h, like 100/min";
+      })
+      ->type_name("RATE");
+  app.add_flag("--json", options.json, "print one JSON object for each pass");
+  app.add_option("--metrics", options.metrics,
+                 "serve /metrics for Prometheus on ADDRESS:PORT, like 127.0.0.1:9188")
+      ->check(address_fault)
+      ->type_name("ADDRESS:PORT");
 }
 
-const Command supervise_command(
-    Group::first_day, "supervise", "judge lost targets, pass by pass", [](CLI::App& app) -> Run {
-      const auto options = std::make_shared<SuperviseOptions>();
-      constexpr Milliseconds second = std::chrono::seconds(1);
-      app.add_option(
-             "--dsn", options->dsns,
-             "control database, as a conninfo string or URI; may be repeated. What it leaves "
-             "out comes from libpq's environment and service files")
-          ->envname("QL3_DSN")
-          ->check(blank_fault)
-          ->allow_extra_args(false);
-      app.add_option("--owner", options->owner,
-                     "name of this replica; by default host, process and a random part");
-      add_probe_options(app, *options);
-      app.add_option("--kind", options->kinds,
-                     "judge only this kind; may be repeated. By default every kind with a probe")
-          ->allow_extra_args(false);
-      app.add_option("--page", options->page_size,
-                     "targets claimed at once (default 16, up to 128 while they are judged fast)")
-          ->check(CLI::Range(page_size_min, page_size_max));
-      add_duration(app, "--lease", options->lease, second, Milliseconds(lease_max / 1000),
-                   "how long a claim lasts without renewal (default 30s)");
-      add_duration(app, "--interval", options->interval, Milliseconds(10), std::chrono::hours(1),
-                   "pause between passes, +-20% (default 1s); none after a full page");
-      add_duration(app, "--recheck", options->recheck, second, Milliseconds(retry_delay_max / 1000),
-                   "longest time until a target that runs is asked about again (default 10s)");
-      add_duration(app, "--probe-timeout", options->probe_timeout, Milliseconds(1),
-                   ProbeRegistry::timeout_max,
-                   "time of one probe (default 5s, or what the lease leaves)");
-      add_duration(app, "--grace", options->grace, Milliseconds(0), std::chrono::minutes(5),
-                   "time of the probe in flight after SIGTERM (default 15s)");
-      CLI::Option* const once =
-          app.add_flag("--once", options->once, "one pass: 0 when it is safe, else 1");
-      app.add_flag("--until-converged", options->until_converged,
-                   "passes until one is safe: 0, or --max-passes are done: 1")
-          ->excludes(once);
-      app.add_option("--max-passes", options->max_passes, "most passes of --until-converged")
-          ->check(CLI::Range(1, 1'000'000))
-          ->capture_default_str();
-      app.add_flag("--dry-run", options->dry_run,
-                   "judge one page, print the verdicts and change nothing");
-      app.add_option_function<std::string>(
-             "--at-most",
-             [options](const std::string& text) { options->at_most = parse_rate(text); },
-             "put back no more than this, like 100/min (or /s, /h); what is over it is given back")
-          ->check([](const std::string& text) {
-            return parse_rate(text) ? std::string() : "a number and /s, /min or /h, like 100/min";
-          })
-          ->type_name("RATE");
-      app.add_flag("--json", options->json, "one JSON object for each pass");
-      app.add_option("--metrics", options->metrics,
-                     "serve /metrics for Prometheus on ADDRESS:PORT, like 127.0.0.1:9188")
-          ->check(address_fault)
-          ->type_name("ADDRESS:PORT");
-      app.footer(supervise_codes);
-      return [options] { return supervise(*options); };
-    });
+namespace {
+
+const Command supervise_command(Group::first_day, "supervise",
+                                "check workers and requeue the jobs of dead ones",
+                                [](CLI::App& app) -> Run {
+                                  const auto options = std::make_shared<SuperviseOptions>();
+                                  app.add_option(
+                                         "--dsn", options->dsns,
+                                         "database URL or libpq connection string; may be repeated")
+                                      ->envname("QL3_DSN")
+                                      ->check(blank_fault)
+                                      ->allow_extra_args(false);
+                                  add_supervise_options(app, *options);
+                                  app.add_flag(
+                                      "--dry-run", options->dry_run,
+                                      "check one batch, print the verdicts and change nothing");
+                                  app.footer(supervise_codes);
+                                  return [options] { return supervise(*options); };
+                                });
 
 }  // namespace
 

@@ -84,7 +84,7 @@ std::vector<std::string> preset_kinds(int number, Connection& connection) {
 }  // namespace
 
 Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
-           const ProbeChoice& probes, Pulse& pulse)
+           const ProbeChoice& probes, Pulse& pulse, const CellStores& stores)
     : number_(number),
       dsn_(dsn),
       options_(options),
@@ -94,11 +94,12 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
       renewal_(connection(dsn)),
       candidates_(connection(dsn)),
       surveys_(connection(dsn)),
-      presence_(connection(dsn), options.instance, listener(number)),
+      presence_(connection(dsn), options.instance, listener(number), stores.presence),
       surveyor_({options.instance, options.interval, options.recheck, probes.timeout, is_for_good(),
                  options.dry_run},
-                surveys_, claims_, std::bind_front(&Presence::may_run, &presence_),
-                listener(number)) {
+                stores.surveys != nullptr ? *stores.surveys : surveys_,
+                stores.claims != nullptr ? *stores.claims : claims_,
+                std::bind_front(&Presence::may_run, &presence_), listener(number)) {
   const std::vector<std::string> kinds = named_kinds(options, probes);
   if (!kinds.empty()) assemble(kinds);
 }

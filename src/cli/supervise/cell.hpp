@@ -28,13 +28,20 @@ struct CellEvents {
   std::function<void(int cell, int pass, const PassReport&)> passed;
 };
 
+// Replacements for a cell's own stores, when the jobs are not in the control database.
+struct CellStores {
+  SurveyStore* surveys = nullptr;
+  ClaimStore* claims = nullptr;
+  Presence::Exchange presence;
+};
+
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
 class Cell {
  public:
   // `number` names it in output: a dsn may hold a password.
   // `probes` and `pulse` outlive the cell.
   Cell(int number, const std::string& dsn, const SuperviseOptions& options,
-       const ProbeChoice& probes, Pulse& pulse);
+       const ProbeChoice& probes, Pulse& pulse, const CellStores& stores);
 
   // Passes as the options say, until done or `shutdown`; the exit code. What is wrong at the start
   // is thrown: at once when there is no server that takes writes or the error is not retryable,

@@ -38,12 +38,15 @@ Result PgSurveyStore::query(const std::string& statement, const std::vector<Para
 }
 
 DatabaseTime PgSurveyStore::read_clock() {
+  return measure_database_time([this](const char* statement) { return query(statement, {}); });
+}
+
+DatabaseTime measure_database_time(const std::function<Result(const char*)>& query) {
   using std::chrono::microseconds;
   const Clock::Time sent = BootClock::now();
   const Result result = query(
       "SELECT (EXTRACT(epoch FROM pg_catalog.clock_timestamp())"
-      " OPERATOR(pg_catalog.*) 1000000)::bigint",
-      {});
+      " OPERATOR(pg_catalog.*) 1000000)::bigint");
   const Clock::Length half = (BootClock::now() - sent) / 2;
   return {microseconds(result.integer(0, 0)),
           std::chrono::duration_cast<microseconds>((sent + half).time_since_epoch()),

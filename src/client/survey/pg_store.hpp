@@ -1,12 +1,16 @@
 // The survey calls of a database that has the extension.
 #pragma once
 
+#include <functional>
 #include <mutex>
 
 #include "client/connection.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3 {
+
+// Reads a server's clock with `query`, which runs the statement that it is given.
+DatabaseTime measure_database_time(const std::function<Result(const char*)>& query);
 
 class PgSurveyStore : public SurveyStore {
  public:

@@ -18,20 +18,21 @@ constexpr Clock::Length presence_gap_max = std::chrono::seconds(8);
 // After an outage that hit all supervisors, the others get this long to return.
 constexpr Clock::Length presence_steady_min = std::chrono::seconds(15);
 
-// ql3_heartbeat finds the session of a paused supervisor by this name.
-ConnectionOptions named_after(ConnectionOptions options, const std::string& owner) {
+}  // namespace
+
+ConnectionOptions heartbeat_connection(ConnectionOptions options, const std::string& owner) {
   constexpr std::size_t tail = 24;
   options.application_name =
       "ql3 heartbeat " + owner.substr(owner.size() - std::min(owner.size(), tail));
   return options;
 }
 
-}  // namespace
-
-Presence::Presence(ConnectionOptions connection, std::string owner, Tell listener)
+Presence::Presence(ConnectionOptions connection, std::string owner, Tell listener,
+                   Exchange exchange)
     : owner_(std::move(owner)),
       listener_(std::move(listener)),
-      connection_(named_after(std::move(connection), owner_)) {}
+      exchange_(std::move(exchange)),
+      connection_(heartbeat_connection(std::move(connection), owner_)) {}
 
 Presence::~Presence() {
   thread_.reset();
@@ -65,6 +66,10 @@ void Presence::send(bool stopped) {
         " FROM ql3.ql3_heartbeat($1::text, $2::text, $3::text, $4::text, $5::boolean)",
         parameters, presence_call_limit);
     for (int row = 0; row < rows.rows(); ++row) places[duty.kind].emplace(rows.text(row, 0));
+  }
+  for (const Duty& duty : duties_) {
+    if (!exchange_ || duty.place.empty()) continue;
+    for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
   }
   const std::lock_guard lock(mutex_);
   if (!steady_since_ || sent - last_beat_ > presence_gap_max) steady_since_ = sent;

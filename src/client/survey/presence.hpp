@@ -1,6 +1,7 @@
 // A supervisor's heartbeat, and what it learns from it about the other supervisors.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -14,6 +15,9 @@
 
 namespace ql3 {
 
+// The session of a paused supervisor is found by the name that this sets.
+ConnectionOptions heartbeat_connection(ConnectionOptions options, const std::string& owner);
+
 // It has a thread and a connection of its own, so that a slow probe does not look like a dead
 // supervisor.
 class Presence {
@@ -24,7 +28,11 @@ class Presence {
     std::string place;  // empty if the probe does not depend on one
   };
 
-  Presence(ConnectionOptions connection, std::string owner, Tell listener);
+  // Records a heartbeat where supervisors of other control databases see it, and returns the places
+  // that may have a supervisor. Throws StoreError.
+  using Exchange = std::function<std::vector<std::string>(const std::string& owner, const Duty&)>;
+
+  Presence(ConnectionOptions connection, std::string owner, Tell listener, Exchange exchange = {});
   // Records a clean stop, if the database is reachable.
   ~Presence();
 
@@ -41,6 +49,7 @@ class Presence {
 
   const std::string owner_;
   const Tell listener_;
+  const Exchange exchange_;
   std::mutex connection_mutex_;
   Connection connection_;
   bool continuous_ = true;

@@ -1,0 +1,84 @@
+// The stores of a supervisor whose jobs are in one database and whose claims are in another.
+// bridge_survey.cpp reads workers, sightings and presence; bridge_claims.cpp claims and concludes.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/watch/source.hpp"
+#include "client/pg_claim_store.hpp"
+#include "client/survey/pg_store.hpp"
+#include "client/survey/presence.hpp"
+
+namespace ql3::cli::watch {
+
+// Thread rule: claims on one thread, heartbeats on one thread at a time, the rest on any.
+class Bridge final : public SurveyStore, public ClaimStore {
+ public:
+  Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
+         const std::vector<Source>& sources);
+
+  // A Presence::Exchange: watchers with separate control databases meet in the queue's database.
+  std::vector<std::string> heartbeat(const std::string& owner, const Presence::Duty& duty);
+
+  DatabaseTime read_clock() override;
+  SurveyBatch read_workers(const std::string& kind, const SurveyPosition& from) override;
+  JobsByWorker read_jobs(const std::string& kind, const SurveyPosition& from,
+                         std::span<const std::string> workers) override;
+  bool report(const std::string& owner, const std::string& kind, std::chrono::seconds valid_for,
+              const WorkerResults& results) override {
+    return surveys_.report(owner, kind, valid_for, results);
+  }
+  SightingsByName read_sightings(const std::string& kind,
+                                 std::span<const std::string> names) override;
+  void record_sightings(const std::string& kind, const SightingsByName& sightings,
+                        std::span<const std::string> used_names) override;
+
+  std::vector<ClaimedTarget> claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
+                                        const ClaimToken& token, Clock::Length limit) override;
+  std::vector<ClaimedTarget> claim(const ClaimRequest& request, const ClaimToken& token,
+                                   Clock::Length limit) override {
+    return claim_jobs(request, {}, token, limit);
+  }
+  // Returns `concluded` only for jobs that the real transition has changed.
+  std::vector<Concluded> conclude_page(const Holder& holder,
+                                       std::span<const Conclusion> conclusions,
+                                       Clock::Length limit) override;
+  std::vector<Renewed> renew_page(const Holder& holder, std::span<const Held> held,
+                                  Milliseconds lease, Clock::Length limit) override {
+    return claims_.renew_page(holder, held, lease, limit);
+  }
+  std::vector<Settled> settle_page(const Holder& holder, std::span<const Settlement> settlements,
+                                   Clock::Length limit) override {
+    return claims_.settle_page(holder, settlements, limit);
+  }
+  std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,
+                                   Clock::Length limit) override {
+    return claims_.give_back(holder, held, limit);
+  }
+
+ private:
+  // Jobs of one kind, and their rows as the queue's database returned them for the current claim.
+  struct FreshRows {
+    std::vector<std::string> ids;
+    std::vector<std::string> lost_ats;
+    Parameter json;
+  };
+
+  void refresh(const Source& source, FreshRows& rows);
+  std::map<std::string, std::string> confirm(const Source& source, const FreshRows& named,
+                                             const std::vector<ClaimedTarget>& claimed);
+
+  std::map<std::string, Source> sources_;
+  const ConnectionOptions queue_options_;
+  Remote queue_;
+  std::optional<Remote> heartbeats_;
+  PgSurveyStore surveys_;
+  PgClaimStore claims_;
+  Connection control_;
+};
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,120 @@
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/log.hpp"
+#include "cli/watch/bridge.hpp"
+#include "cli/watch/outbox.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::watch {
+
+Bridge::Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
+               const std::vector<Source>& sources)
+    : queue_options_(queue), queue_(queue), surveys_(control), claims_(control), control_(control) {
+  for (const Source& source : sources) sources_.emplace(source.kind, source);
+}
+
+// A failure leaves `rows.json` empty, so it confirms no claim and does not affect other kinds.
+void Bridge::refresh(const Source& source, FreshRows& rows) {
+  const std::string jobs = source.jobs_where(
+      fmt::format("s.id = ANY ({}::{}[]) AND (s.lost_at = ANY ({}::timestamptz[]))",
+                  array_literal(rows.ids), source.id_type, array_literal(rows.lost_ats)));
+  try {
+    const Result fresh = queue_.call(fmt::format("SELECT json_agg(job) FROM ({}) AS job", jobs));
+    const Parameter parameters[] = {source.kind, fresh.optional_text(0, 0),
+                                    array_parameter(rows.ids)};
+    control_.query(R"(
+        SELECT ql3_watch.store($1, $2, ARRAY(
+          SELECT hash FROM ql3_watch.jobs WHERE kind = $1 AND id = ANY (ARRAY(
+            SELECT pg_catalog.unnest($3::text[])
+            EXCEPT SELECT pg_catalog.jsonb_array_elements($2::jsonb) ->> 'id')))))",
+                   parameters, control_call_limit);
+    rows.json = parameters[1];
+  } catch (const StoreError& error) {
+    log::warn("{}: could not refresh jobs for a claim: {}", source.kind, failure_reason(error));
+  }
+}
+
+// The current additional columns of each claimed job whose attempt is still running, by id.
+std::map<std::string, std::string> Bridge::confirm(const Source& source, const FreshRows& named,
+                                                   const std::vector<ClaimedTarget>& claimed) {
+  FreshRows rows;
+  std::vector<Parameter> run_ids;
+  bool all_named = true;
+  for (const ClaimedTarget& claim : claimed) {
+    const Target& job = claim.target;
+    if (job.kind != source.kind || !job.lost_at) continue;
+    rows.ids.push_back(job.id);
+    rows.lost_ats.push_back(*job.lost_at);
+    run_ids.push_back(job.run_id);
+    if (std::find(named.ids.begin(), named.ids.end(), job.id) == named.ids.end()) all_named = false;
+  }
+  if (rows.ids.empty()) return {};
+  if (!all_named) refresh(source, rows);
+
+  const Parameter parameters[] = {all_named ? named.json : rows.json, array_parameter(rows.ids),
+                                  array_parameter(run_ids), array_parameter(rows.lost_ats)};
+  const Result same = control_.query(R"(
+      SELECT id, source FROM pg_catalog.jsonb_populate_recordset(NULL::ql3_watch.jobs, $1)
+        JOIN unnest($2::text[], $3::text[], $4::timestamptz[]) AS claimed (id, run_id, lost_at)
+       USING (id, run_id, lost_at))",
+                                     parameters, control_call_limit);
+  std::map<std::string, std::string> columns;
+  for (int row = 0; row < same.rows(); ++row) columns.emplace(same.text(row, 0), same.text(row, 1));
+  return columns;
+}
+
+// The mirror only selects the jobs. A probe always gets a row that was read during this call.
+std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
+                                              const ClaimToken& token, Clock::Length limit) {
+  std::map<std::string, FreshRows> named;
+  for (std::size_t at = 0; at < jobs.ids.size(); ++at) {
+    named[jobs.kinds[at]].ids.push_back(jobs.ids[at]);
+    named[jobs.kinds[at]].lost_ats.push_back(jobs.lost_ats[at]);
+  }
+  for (auto& [kind, rows] : named) refresh(sources_.at(kind), rows);
+  std::vector<ClaimedTarget> claimed = surveys_.claim_jobs(request, jobs, token, limit);
+
+  std::map<std::string, std::map<std::string, std::string>> columns;
+  for (const auto& [kind, source] : sources_) columns[kind] = confirm(source, named[kind], claimed);
+  std::vector<ClaimedTarget> confirmed;
+  std::vector<Held> outdated;
+  for (ClaimedTarget& claim : claimed) {
+    Target& job = claim.target;
+    if (columns[job.kind].contains(job.id)) {
+      if (job.source) job.source = columns[job.kind][job.id];
+      confirmed.push_back(std::move(claim));
+    } else {
+      outdated.push_back({job.kind, job.id, claim.version});
+    }
+  }
+  if (!outdated.empty()) claims_.give_back({request.owner, token}, outdated, limit);
+  return confirmed;
+}
+
+std::vector<Concluded> Bridge::conclude_page(const Holder& holder,
+                                             std::span<const Conclusion> conclusions,
+                                             Clock::Length limit) {
+  std::vector<Concluded> results = claims_.conclude_page(holder, conclusions, limit);
+  for (const auto& [kind, source] : sources_) {
+    std::vector<std::string> ids;
+    std::vector<std::size_t> positions;
+    for (std::size_t at = 0; at < conclusions.size(); ++at) {
+      if (conclusions[at].held.kind != kind || results.at(at) != Concluded::concluded) continue;
+      ids.push_back(conclusions[at].held.id);
+      positions.push_back(at);
+    }
+    if (ids.empty()) continue;
+    const auto outcomes = send_verdicts(control_, queue_, source,
+                                        take_verdicts(control_, source, array_parameter(ids)));
+    for (const std::size_t at : positions) {
+      const auto outcome = outcomes.find(conclusions[at].held.id);
+      results[at] = outcome == outcomes.end() ? Concluded::stale : outcome->second;
+    }
+  }
+  return results;
+}
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,124 @@
+// These statements follow those in src/pg/survey/.
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/presets/quoting.hpp"
+#include "cli/watch/bridge.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+constexpr const char* remote_time_format = R"('YYYY-MM-DD"T"HH24:MI:SS.US"Z"')";
+
+}  // namespace
+
+DatabaseTime Bridge::read_clock() {
+  return measure_database_time([this](const char* statement) { return queue_.call(statement); });
+}
+
+SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& /*from*/) {
+  const Result rows = queue_.call(sources_.at(kind).by_worker(fmt::format(
+      "count(*), to_char(min(started), {0}), to_char(max(started), {0})", remote_time_format)));
+  SurveyBatch batch;
+  for (int row = 0; row < rows.rows(); ++row) {
+    batch.workers.emplace_back(
+        rows.text(row, 0),
+        Workload{rows.integer(row, 1), rows.optional_text(row, 2), rows.optional_text(row, 3)});
+  }
+  return batch;
+}
+
+JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& from,
+                               std::span<const std::string> workers) {
+  // Only a mirrored job can be claimed already, or be waiting for a retry.
+  std::map<std::pair<std::string, std::string>, Claimable> hints;
+  for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
+    for (const SurveyedJob& job : mirrored.second) hints[{job.id, job.lost_at}] = job.claimable;
+  }
+  const Source& source = sources_.at(kind);
+  const Result rows = queue_.call(fmt::format(
+      R"(WITH held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
+         SELECT worker, id::text, to_jsonb(lost_at) #>> '{{}}', to_char(started, {}),
+                '' IN (TABLE held) OR id::text IN (TABLE held)
+           FROM ({}) AS workers, unnest(ids, lost_ats, starts) AS job (id, lost_at, started)
+          WHERE worker = ANY ({}::text[]) ORDER BY job.lost_at, job.id)",
+      source.schema, kind, remote_time_format,
+      source.by_worker(
+          "array_agg(id) AS ids, array_agg(lost_at) AS lost_ats, array_agg(started) AS starts"),
+      array_literal(workers)));
+  JobsByWorker jobs;
+  for (int row = 0; row < rows.rows(); ++row) {
+    SurveyedJob job{std::string(rows.text(row, 1)), std::string(rows.text(row, 2)),
+                    rows.optional_text(row, 3), Claimable::now};
+    const auto hint = hints.find({job.id, job.lost_at});
+    if (hint != hints.end()) job.claimable = hint->second;
+    if (rows.boolean(row, 4)) job.claimable = Claimable::no;
+    jobs[std::string(rows.text(row, 0))].push_back(std::move(job));
+  }
+  return jobs;
+}
+
+SightingsByName Bridge::read_sightings(const std::string& kind,
+                                       std::span<const std::string> names) {
+  const Result rows = queue_.call(
+      fmt::format("SELECT name, place, facts FROM {}.ql3_watch_sightings"
+                  " WHERE kind = '{}' AND name = ANY ({}::text[]) ORDER BY name, seen_at, place",
+                  sources_.at(kind).schema, kind, array_literal(names)));
+  SightingsByName found;
+  for (int row = 0; row < rows.rows(); ++row) {
+    found[std::string(rows.text(row, 0))].push_back(
+        {std::string(rows.text(row, 1)), std::string(rows.text(row, 2))});
+  }
+  return found;
+}
+
+void Bridge::record_sightings(const std::string& kind, const SightingsByName& sightings,
+                              std::span<const std::string> used_names) {
+  std::vector<std::string> names, places, facts;
+  for (const auto& [name, all] : sightings) {
+    for (const Sighting& sighting : all) {
+      names.push_back(name);
+      places.push_back(sighting.place);
+      facts.push_back(sighting.facts);
+    }
+  }
+  queue_.call(fmt::format(R"(
+      SET LOCAL lock_timeout = '2s';
+      SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch sightings', 0));
+      INSERT INTO {0} SELECT '{1}', * FROM unnest({2}::text[], {3}::text[], {4}::text[])
+          ON CONFLICT (kind, name, place) DO UPDATE SET facts = excluded.facts, used_at = now();
+      DELETE FROM {0} WHERE ctid = ANY (ARRAY(
+        SELECT oldest.ctid FROM unnest({2}::text[]) AS recorded, LATERAL (
+          SELECT ctid FROM {0} WHERE kind = '{1}' AND name = recorded
+           ORDER BY seen_at DESC OFFSET 256) AS oldest));
+      UPDATE {0} SET used_at = now()
+       WHERE kind = '{1}' AND name = ANY ({5}::text[]) AND used_at < now() - interval '1 day';
+      DELETE FROM {0} WHERE {6} AND kind = '{1}' AND used_at < now() - interval '7 days')",
+                          sources_.at(kind).schema + ".ql3_watch_sightings", kind,
+                          array_literal(names), array_literal(places), array_literal(facts),
+                          array_literal(used_names), !used_names.empty()));
+}
+
+std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
+  if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
+  // A frozen watcher sends no heartbeat, but keeps its session, which is named after it.
+  const Result rows = heartbeats_->call(
+      fmt::format(R"(
+      INSERT INTO {0} VALUES ('{1}', {2}, {3}) ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
+      DELETE FROM {0} WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED));
+      SELECT DISTINCT place FROM {0}
+       WHERE kind = '{1}'
+         AND (greatest(seen_at, pg_postmaster_start_time()) > now() - interval '15 s'
+              OR 'ql3 heartbeat ' || right(owner, 24) IN (
+                   SELECT split_part(application_name, ' - ', 1) FROM pg_stat_activity)))",
+                  sources_.at(duty.kind).schema + ".ql3_watch_presence", duty.kind,
+                  presets::sql_literal(owner), presets::sql_literal(duty.place)));
+  std::vector<std::string> places;
+  for (int row = 0; row < rows.rows(); ++row) places.emplace_back(rows.text(row, 0));
+  return places;
+}
+
+}  // namespace ql3::cli::watch

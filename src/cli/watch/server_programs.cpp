@@ -1,0 +1,126 @@
+#include "cli/watch/server_programs.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <stdexcept>
+#include <string_view>
+#include <system_error>
+
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/base/process.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+std::vector<std::filesystem::path> server_program_candidates() {
+  const auto prefix = std::filesystem::read_symlink("/proc/self/exe").parent_path().parent_path();
+  // A bundle and a build tree have their own copy.
+  std::vector<std::filesystem::path> found = {prefix / "pgroot/bin"};
+  std::error_code ignored;
+  for (const char* parent : {"/usr/lib/postgresql", "/usr"}) {
+    for (const auto& entry : std::filesystem::directory_iterator(parent, ignored)) {
+      found.push_back(entry.path() / "bin");
+    }
+  }
+  std::sort(found.rbegin(), found.rend() - 1);  // the newest version first
+  for (const std::filesystem::path program : program_paths("postgres")) {
+    found.push_back(program.parent_path());
+  }
+  std::erase_if(found, [&](const std::filesystem::path& bin) {
+    const auto has = [&](const char* file) { return std::filesystem::exists(bin / file, ignored); };
+    return !has("initdb") || !(has("../lib/ql3.so") || has("../lib/postgresql/ql3.so") ||
+                               has("../lib64/pgsql/ql3.so"));
+  });
+  return found;
+}
+
+// Empty if the server's account cannot run the program.
+std::string server_major_version(const std::filesystem::path& bin) {
+  Pipe pipe = Pipe::make();
+  const pid_t child =
+      start_server_program({bin / "postgres", "-V"}, STDIN_FILENO, pipe.write_end.number());
+  pipe.write_end.close();
+  waitpid(child, nullptr, 0);
+  constexpr std::string_view start = "postgres (PostgreSQL) ";
+  std::string line(128, '\0');
+  if (read(pipe.read_end.number(), line.data(), line.size()) < 0 || !line.starts_with(start)) {
+    return {};
+  }
+  line.erase(0, start.size());
+  return line.substr(0, line.find_first_not_of("0123456789"));
+}
+
+}  // namespace
+
+ServerAccount server_account() {
+  if (geteuid() != 0) return {geteuid(), getegid()};
+  for (const char* name : {"ql3", "nobody"}) {
+    if (const passwd* const entry = getpwnam(name)) return {entry->pw_uid, entry->pw_gid};
+  }
+  throw std::invalid_argument("PostgreSQL cannot run as root; create a user named ql3");
+}
+
+std::filesystem::path find_server_programs(const std::string& major) {
+  const char* const chosen = std::getenv("QL3_POSTGRES_BIN");
+  const auto candidates = chosen != nullptr && *chosen != '\0'
+                              ? std::vector{std::filesystem::absolute(chosen)}
+                              : server_program_candidates();
+  std::filesystem::path other;
+  for (const std::filesystem::path& bin : candidates) {
+    const std::string version = server_major_version(bin);
+    if (version.empty()) continue;
+    if (major.empty() || version == major) return bin;
+    if (other.empty()) other = bin;
+  }
+  if (!other.empty()) return other;
+  if (!candidates.empty()) {
+    throw std::invalid_argument("user " + std::to_string(server_account().user) + " cannot run " +
+                                (candidates.front() / "postgres").string());
+  }
+  throw StoreError(
+      StoreCode::not_ready,
+      "found no PostgreSQL installation with the ql3 extension for the private server; "
+      "use the ql3 bundle, set QL3_POSTGRES_BIN, or pass --control");
+}
+
+pid_t start_server_program(std::vector<std::string> command, int input, int output) {
+  std::vector<char*> arguments;
+  for (std::string& word : command) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  std::string zone = "TZ=GMT";
+  char* const environment[] = {zone.data(), nullptr};
+  const ServerAccount account = server_account();
+  const pid_t parent = getpid();
+  const pid_t child = fork();
+  if (child < 0) throw std::system_error(errno, std::generic_category(), "cannot start PostgreSQL");
+  if (child > 0) return child;
+
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+  std::signal(SIGINT, SIG_DFL);
+  if (setsid() < 0 || chdir("/") != 0 || dup2(input, STDIN_FILENO) < 0 ||
+      dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0) {
+    _exit(126);
+  }
+  if (geteuid() == 0 &&
+      (setgroups(0, nullptr) != 0 || setgid(account.group) != 0 || setuid(account.user) != 0)) {
+    _exit(126);
+  }
+  // A change of user clears this setting, so it comes last.
+  if (prctl(PR_SET_PDEATHSIG, SIGINT) != 0 || getppid() != parent) _exit(126);
+  execve(arguments[0], arguments.data(), environment);
+  _exit(127);
+}
+
+}  // namespace ql3::cli::watch

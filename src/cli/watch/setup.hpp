@@ -1,0 +1,24 @@
+// Finds the queues of a database and installs what they lack, after asking once.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/command.hpp"
+#include "cli/watch/source.hpp"
+
+namespace ql3::cli::watch {
+
+struct SetupRequest {
+  DatabaseOptions database;
+  Consent consent;
+  std::vector<std::string> kinds;  // empty: all
+  std::string view;
+  std::string transition;
+};
+
+// With `bridged`, sources are registered for watchers; otherwise with the database's extension.
+// Returns nothing after --dry-run or a refusal.
+std::vector<SourceName> set_up_sources(const SetupRequest& request, bool bridged);
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,130 @@
+"""A queue's database without the extension, watched by `ql3 watch` as the owner of its tables."""
+
+import itertools
+import os
+import socket
+import sys
+import traceback
+from pathlib import Path
+
+import tap
+from wrapped import PROGRAM, SCRATCH, Logged, Session, dead, dsn_of
+
+PASSWORD = "correct-horse-battery"
+PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
+ALIVE, DEAD = (f"{socket.gethostname()}:{pid}" for pid in (os.getpid(), 4194303))
+OWN_QUEUE = ("--kind", "job", "--view", "running", "--transition", "requeue")
+TABLES = """
+CREATE TABLE jobs (id bigint PRIMARY KEY, worker text, attempt int DEFAULT 1, state text DEFAULT 'running',
+                   taken_at timestamptz DEFAULT clock_timestamp(), requeues int DEFAULT 0);
+CREATE INDEX ON jobs (taken_at, id) WHERE state = 'running';
+CREATE VIEW running AS
+  SELECT id, attempt AS run_id, state AS status, taken_at AS created_at, taken_at AS lost_at,
+         taken_at AS started_at, worker AS worker_name FROM jobs WHERE state = 'running';
+CREATE FUNCTION requeue(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE sql AS $$
+  UPDATE public.jobs SET state = 'queued', requeues = requeues + 1
+   WHERE id = $1::bigint AND attempt = $2::int AND taken_at = $3 AND state = 'running' RETURNING true $$"""
+numbers = itertools.count()
+
+
+def until(condition, what):
+    return tap.until(condition, what, limit=int(os.environ.get("PATIENCE", "90")), pause=0.2)
+
+
+def postmaster_of(data):
+    return int(Path(data, "postmaster.pid").read_text().split()[0])
+
+
+def start_server(name, *settings):
+    server = tap.Throwaway(name, "fsync=off", *settings)
+    rules = Path(server.data, "pg_hba.conf")
+    rules.write_text("local all app md5\nhostssl all app 127.0.0.1/32 md5\nlocal all all trust\nlocal replication all trust\n")
+    Session(dsn_of(server)).rows("CREATE ROLE app LOGIN PASSWORD %s; SELECT pg_reload_conf()", PASSWORD)
+    # The server's user can reach this copy of the programs, wherever the source tree is.
+    server.programs = Path(Path(server.data, "postmaster.opts").read_text().partition(' "')[0]).parent
+    return server
+
+
+class Watched:
+    def __init__(self, server, tables=TABLES, via=None):
+        self.server, self.database, self.processes = server, f"watched_{next(numbers)}", []
+        Session(dsn_of(server)).rows(f"CREATE DATABASE {self.database} OWNER app")
+        self.state = SCRATCH / f"{self.database}, with a name that is too long for a socket{'.' * 60}"
+        self.url = self.url_of(via or server)
+        self.connect()
+        self.db.rows(tables)
+
+    def url_of(self, server):
+        return f"postgres://app:{PASSWORD}@/{self.database}?host={getattr(server, 'host', '127.0.0.1')}&port={server.port}"
+
+    def connect(self):
+        self.db = Session(self.url_of(self.server))
+        self.admin = Session(dsn_of(self.server, database=self.database))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        for process in self.processes:
+            if failure and (process.poll() != 0 or process is self.processes[-1]):
+                tap.note(process.output()[-1500:].replace("\n", "\n# "))
+            self.kill(process)
+
+    @staticmethod
+    def kill(process):
+        """Kills only this process. Its descendants must then end by themselves."""
+        if process.poll() is None:
+            tree = process.tree()
+            process.kill()
+            process.wait()
+            until(lambda: dead(tree), "the end of all child processes")
+
+    def start(self, *words, **environment):
+        self.processes.append(Logged([PROGRAM, *words], env={
+            "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": self.server.programs, **environment}))
+        return self.processes[-1]
+
+    def ql3(self, *words, codes=(0,), **environment):
+        process = self.start(*words, **environment)
+        assert process.wait(90) in codes, f"{words} exited with {process.returncode}: {process.output()}"
+        return process.output()
+
+    def watch(self, *words, probe=PROBE, **environment):
+        process = self.start("watch", "--yes", "--probe", probe, *words, **environment)
+        until(lambda: "pass 1:" in process.output() or process.poll() is not None, "the first pass")
+        assert process.poll() is None, process.output()
+        return process
+
+    def data(self):
+        (found,) = self.state.glob("*/data")
+        return found
+
+    def private(self, statement):
+        directory = os.open(self.data(), os.O_PATH)
+        try:
+            return Session(f"host=/proc/self/fd/{directory} port=5432 user=postgres dbname=postgres").value(statement)
+        finally:
+            os.close(directory)
+
+    def add(self, *ids, worker=DEAD):
+        self.db.rows("INSERT INTO jobs SELECT unnest(%s), %s", list(ids), worker)
+
+    def requeues(self, *ids):
+        return [count for (count,) in self.db.rows("SELECT requeues FROM jobs WHERE id = ANY (%s) ORDER BY id", list(ids))]
+
+    def recovers(self, name, *ids):
+        until(lambda: all(self.requeues(*ids)), name)
+        tap.same(self.requeues(*ids), [1] * len(ids), name)
+
+
+def run_cases(*cases):
+    """Runs the independent cases that CASES names, or all."""
+    for case in cases:
+        if case.__name__ in os.environ.get("CASES", case.__name__).split():
+            try:
+                case()
+            except Exception:
+                tap.ok(False, case.__name__, traceback.format_exc())
+            sys.stdout.flush()
+    tap.done()
