@@ -166,6 +166,9 @@ dist: ## what is committed as an archive for PGXN: build/ql3-VERSION.zip
 	@TZ=UTC git archive --format=zip -9 --prefix='ql3-$(version)/' -o 'build/ql3-$(version).zip' HEAD
 	@echo 'build/ql3-$(version).zip'
 
+bundle: pgroot ## build/ql3-bundle.tar.gz: the CLI and a private server, for hosts without PostgreSQL
+	@test/tools/make-bundle build build/ql3-bundle.tar.gz
+
 release: ## name VERSION everywhere, test it, and say what comes next (VERSION=1.2.3)
 	@test/tools/release '$(VERSION)'
 	+@$(again) $(parallel) pgroot
@@ -207,4 +210,4 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-world installcheck check-debian bench-standalone \
-	check-matrix check-installed check-package dist release bench fuzz tools clean help
+	check-matrix check-installed check-package dist bundle release bench fuzz tools clean help
