@@ -68,7 +68,7 @@ ConnectionOptions connection_to(const DatabaseOptions& options, const char* name
 
 std::string blank_fault(const std::string& text) {
   return text.find_first_not_of(" \t\r\n") == std::string::npos
-             ? "it is empty: give it a value or leave the option out"
+             ? "the value is empty: provide one or omit the option"
              : "";
 }
 
@@ -98,7 +98,7 @@ bool agreed(const Consent& consent, std::string_view what) {
     throw std::invalid_argument(
         fmt::format("will {}: nobody at a terminal can be asked, so say --yes", what));
   }
-  std::cerr << "will " << printable(what) << "\ngo on? [y/N] ";
+  std::cerr << "will " << printable(what) << "\ncontinue? [y/N] ";
   const int said = std::getchar();
   for (int rest = said; rest != '\n' && rest != EOF;) rest = std::getchar();
   return said == 'y' || said == 'Y';
@@ -115,7 +115,7 @@ int act(const DatabaseOptions& options, const char* statement,
   const std::string word(result.rows() == 1 ? result.text(0, 0) : std::string_view());
   answer(options, word);
   if (word == "stale") {
-    log::warn("stale: it changed meanwhile, or there is none; look with ql3 explain");
+    log::warn("stale: it changed meanwhile or does not exist; check it with ql3 explain");
   }
   return word == good ? done : not_converged;
 }

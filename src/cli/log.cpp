@@ -78,8 +78,8 @@ void write(Rank rank, std::string_view line) {
   const std::lock_guard lock(out.mutex);
   std::string text;
   if (out.lost > 0) {
-    text +=
-        line_of(Rank::warn, fmt::format("{} lines are missing here: nobody read them", out.lost));
+    text += line_of(Rank::warn,
+                    fmt::format("{} lines are missing here: the log was not being read", out.lost));
   }
   text += line_of(rank, line);
   if (out.output.put(text, out.lost == 0 ? patience : 0)) {

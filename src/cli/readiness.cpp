@@ -16,7 +16,7 @@ constexpr char statement[] =
 std::vector<ReadyCheck> ask_ready(Connection& connection) {
   const Result result = connection.query(statement, {}, std::chrono::seconds(30));
   // Without any check the answer is broken, not "ready".
-  if (result.rows() == 0) throw StoreError(StoreCode::malformed, "ql3_ready answered no check");
+  if (result.rows() == 0) throw StoreError(StoreCode::malformed, "ql3_ready returned no checks");
   std::vector<ReadyCheck> checks;
   for (int row = 0; row < result.rows(); ++row) {
     checks.push_back({std::string(result.text(row, 0)), result.text(row, 1) != "warning",

@@ -42,7 +42,7 @@ Observation PgCandidateSource::observe(int page_size, const std::vector<std::str
   const Parameter parameters[] = {std::to_string(page_size),
                                   kinds.empty() ? Parameter() : Parameter(array_parameter(kinds))};
   const Result result = connection_.query(observe_statement, parameters, limit);
-  if (result.rows() < 1) throw StoreError(StoreCode::malformed, "observe answered nothing at all");
+  if (result.rows() < 1) throw StoreError(StoreCode::malformed, "ql3_observe returned no rows");
   Observation seen;
   seen.writable = result.boolean(0, 0);
   // A look is no write, so nothing else would tell that this server was demoted under us.

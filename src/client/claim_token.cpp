@@ -19,7 +19,7 @@ void fill_random(unsigned char* bytes, std::size_t size) {
     const ssize_t more = getrandom(bytes + got, size - got, 0);
     if (more < 0) {
       if (errno == EINTR) continue;
-      throw std::system_error(errno, std::generic_category(), "no random bytes");
+      throw std::system_error(errno, std::generic_category(), "could not generate random bytes");
     }
     got += static_cast<std::size_t>(more);
   }

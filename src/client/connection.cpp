@@ -90,14 +90,14 @@ std::int64_t Result::integer(int row, int column) const {
   std::int64_t value = 0;
   const auto [end, fault] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
   if (fault != std::errc() || end != digits.data() + digits.size() || digits.empty()) {
-    malformed("a number is missing in the answer");
+    malformed("the response lacks a number");
   }
   return value;
 }
 
 bool Result::boolean(int row, int column) const {
   const std::string_view value = text(row, column);
-  if (value != "t" && value != "f") malformed("a truth value is missing in the answer");
+  if (value != "t" && value != "f") malformed("the response lacks a boolean");
   return value == "t";
 }
 
@@ -175,7 +175,7 @@ void Connection::send(const char* statement, std::span<const Parameter> paramete
   for (const Parameter& parameter : parameters) {
     // Text form ends at a NUL: half a value would be bound in silence.
     if (parameter && parameter->find('\0') != std::string::npos) {
-      throw StoreError(StoreCode::bad_text, "a text with a NUL character cannot be sent");
+      throw StoreError(StoreCode::bad_text, "text that contains a NUL character cannot be sent");
     }
     values.push_back(parameter ? parameter->c_str() : nullptr);
   }
@@ -192,8 +192,8 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
     return StoreError(StoreCode::lost_reply, phrase);
   };
   PGconn* const connection = link_->connection;
-  constexpr std::string_view broken = "the connection broke before the answer came";
-  constexpr std::string_view silent = "no answer came in time";
+  constexpr std::string_view broken = "the connection broke before the response arrived";
+  constexpr std::string_view silent = "timed out waiting for the response";
   for (int pending = 1; pending != 0;) {
     pending = PQflush(connection);
     if (pending < 0) throw lost(broken);
@@ -234,7 +234,7 @@ void Connection::refuse_error(const std::shared_ptr<void>& answer) {
     const std::string state = field(result, PG_DIAG_SQLSTATE);
     if (state.empty()) {
       drop();
-      throw StoreError(StoreCode::lost_reply, "the connection broke before the answer came");
+      throw StoreError(StoreCode::lost_reply, "the connection broke before the response arrived");
     }
     const bool is_ours = field(result, PG_DIAG_SCHEMA_NAME) == "ql3";
     const StoreError error(

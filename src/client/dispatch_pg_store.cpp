@@ -43,7 +43,7 @@ constexpr char reassert_statement[] =
 // The answer must be one row whose first column is one of the words.
 template <typename Answer, std::size_t size>
 Answer answer_of(const Result& result, const Word<Answer> (&words)[size]) {
-  if (result.rows() != 1 || result.is_null(0, 0)) malformed("the answer is not one word");
+  if (result.rows() != 1 || result.is_null(0, 0)) malformed("the response is not a single status");
   return meaning_of(result.text(0, 0), words);
 }
 
@@ -94,7 +94,7 @@ Result PgDispatchStore::ask(const char* statement, std::span<const Parameter> pa
 LogPlace PgDispatchStore::place_of(const Result& result, int column) {
   if (!result.boolean(0, column)) {
     connection_.drop();
-    throw StoreError(StoreCode::malformed, "a server that takes no writes has answered");
+    throw StoreError(StoreCode::malformed, "the response came from a read-only server");
   }
   return {result.integer(0, column + 1), result.integer(0, column + 2)};
 }
@@ -119,16 +119,16 @@ PermitAnswer PgDispatchStore::permit(const DispatchRequest& request, const OneTi
   const Parameter parameters[] = {request.request_uid, request.item, request.writer,
                                   token.parameter(), permit.parameter()};
   const Result result = ask(permit_statement, parameters, limit);
-  if (result.rows() != 1) malformed("the answer is not one truth value");
+  if (result.rows() != 1) malformed("the response is not a single boolean");
   if (!result.boolean(0, 0)) return {false, {}};
   try {
     // On the very connection that has just answered: a broken one would be noticed here.
     const Result look = ask(look_statement, {}, limit);
-    if (look.rows() != 1) malformed("the answer is not one row");
+    if (look.rows() != 1) malformed("the response is not a single row");
     return {true, place_of(look, 0)};
   } catch (const StoreError&) {
     connection_.drop();
-    throw StoreError(StoreCode::lost_reply, "the server does not say where its log stands");
+    throw StoreError(StoreCode::lost_reply, "the server did not report its WAL position");
   }
 }
 

@@ -42,10 +42,10 @@ const char* why_not_found(const std::string& program) {
   struct stat about {};
   if (program.empty()) return "names no program";
   if (program.find('/') == std::string::npos) {
-    return "is no executable program of PATH: name a file with its path, as in exec:./probe";
+    return "was not found in any directory of PATH: name a file with its path, as in exec:./probe";
   }
   if (stat(program.c_str(), &about) != 0) {
-    return errno == EACCES ? "cannot be reached: a folder's permission is missing"
+    return errno == EACCES ? "cannot be reached: permission denied for a directory"
                            : "does not exist";
   }
   return S_ISREG(about.st_mode) ? "is not executable for this user: chmod +x" : "is no file";

@@ -15,15 +15,15 @@ namespace ql3 {
 HttpProbe::HttpProbe(const std::string& url, HttpProbeOptions options)
     : url_(url), scheme_(scheme_of_url(url)), ca_file_(std::move(options.ca_file)) {
   if (scheme_.empty()) {
-    throw std::invalid_argument("the URL is no http or https address with a host");
+    throw std::invalid_argument("the URL must use http or https and include a host");
   }
   if (ca_file_.empty()) return;
   if (scheme_ != "https") {
-    throw std::invalid_argument("a file of certificates goes with https only");
+    throw std::invalid_argument("a CA file requires an https URL");
   }
   if (access(ca_file_.c_str(), R_OK) != 0) {
     throw std::invalid_argument(
-        fmt::format("the file of certificates \"{}\" cannot be read", ca_file_.substr(0, 200)));
+        fmt::format("the CA file \"{}\" cannot be read", ca_file_.substr(0, 200)));
   }
 }
 

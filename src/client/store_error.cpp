@@ -17,21 +17,21 @@ struct Entry {
 
 constexpr Entry entries[] = {
     {StoreCode::unreachable, "unreachable", true, "the database cannot be reached"},
-    {StoreCode::lost_reply, "lost_reply", true, "the connection broke before the answer came"},
-    {StoreCode::read_only, "read_only", true, "the server takes no writes"},
+    {StoreCode::lost_reply, "lost_reply", true, "the connection broke before the response arrived"},
+    {StoreCode::read_only, "read_only", true, "the server is read-only"},
     {StoreCode::shutting_down, "shutting_down", true, "the server is stopping or starting"},
     {StoreCode::exhausted, "exhausted", true, "the server is out of a resource"},
-    {StoreCode::locked, "locked", true, "a lock was not got in time"},
-    {StoreCode::conflict, "conflict", true, "a concurrent transaction was in the way"},
+    {StoreCode::locked, "locked", true, "timed out waiting for a lock"},
+    {StoreCode::conflict, "conflict", true, "conflict with a concurrent transaction"},
     {StoreCode::cancelled, "cancelled", true, "the statement was cancelled"},
     {StoreCode::not_ready, "not_ready", false, "the extension or an object does not exist"},
-    {StoreCode::denied, "denied", false, "a right is missing"},
+    {StoreCode::denied, "denied", false, "permission denied"},
     {StoreCode::unknown_kind, "unknown_kind", false, "no source of this kind is attached"},
     {StoreCode::not_possible, "not_possible", false, "not possible in the present state"},
     {StoreCode::wrong_transaction, "wrong_transaction", false, "wrong isolation or transaction"},
     {StoreCode::bad_text, "bad_text", false, "a text cannot be stored in this database"},
-    {StoreCode::invalid, "invalid", false, "an argument was refused"},
-    {StoreCode::malformed, "malformed", false, "the answer breaks the interface's promise"},
+    {StoreCode::invalid, "invalid", false, "an argument is invalid"},
+    {StoreCode::malformed, "malformed", false, "the response is malformed"},
     {StoreCode::failed, "failed", false, "the statement failed"},
 };
 

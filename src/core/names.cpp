@@ -108,8 +108,7 @@ void check_reason(std::string_view value, std::string_view argument) {
   if (!is_blank(value)) return;
   message_text<error_text_max> message;
   message << argument << " must not be empty";
-  throw error(sqlstate::invalid_parameter, message,
-              "Say in a few words why; it is kept for audit.");
+  throw error(sqlstate::invalid_parameter, message, "Give a short reason for the audit log.");
 }
 
 void check_page_size(std::int32_t value, std::string_view argument) {
@@ -129,7 +128,8 @@ void check_same_length(std::int64_t value, std::string_view argument, std::int64
   if (value == expected) return;
   message_text<error_text_max> message;
   message << argument << " has " << value << " elements but " << other << " has " << expected;
-  throw error(sqlstate::invalid_parameter, message, "Arrays of one page go together by position.");
+  throw error(sqlstate::invalid_parameter, message,
+              "The arrays must have one element for each job in the batch.");
 }
 
 void check_max_failures(std::int32_t value, std::string_view argument) {

@@ -34,8 +34,8 @@ disposition check_disposition(std::string_view word, std::string_view argument) 
 void check_delay_allowed(disposition value, bool delay_given, std::string_view argument) {
   if (!delay_given || waits(value)) return;
   message_text<error_text_max> message;
-  message << argument << " does not go with disposition " << to_text(value);
-  throw error(sqlstate::invalid_parameter, message, "Leave it out, or settle as retry.");
+  message << argument << " cannot be used with disposition " << to_text(value);
+  throw error(sqlstate::invalid_parameter, message, "Omit it, or use the disposition retry.");
 }
 
 }  // namespace ql3

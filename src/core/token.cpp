@@ -9,7 +9,7 @@ void check_token(const unsigned char (&bytes)[16], std::string_view argument) {
   message_text<error_text_max> message;
   message << argument << " is not a random uuid";
   throw error(sqlstate::invalid_parameter, message,
-              "Use a uuid of version 4 or 7, as gen_random_uuid() makes it.");
+              "Use a version 4 or 7 UUID, for example from gen_random_uuid().");
 }
 
 }  // namespace ql3

@@ -364,7 +364,7 @@ TEST_F(Pages, NoMoreArePutBackThanTheBoundOverPagesAndPasses) {
   EXPECT_EQ(report.targets[3].end, TargetEnd::given_back);
   EXPECT_EQ(report.targets[3].note, "over the bound; not_running: no such pid");
   EXPECT_EQ(claims.calls("settle").size(), 5U) << "what runs is settled all the same";
-  EXPECT_NE(warnings.find("2 more were judged not_running than the 10/min"), std::string::npos)
+  EXPECT_NE(warnings.find("2 more jobs are not_running than the 10/min"), std::string::npos)
       << warnings;
 }
 

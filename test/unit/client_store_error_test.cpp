@@ -58,7 +58,7 @@ TEST(StoreError, EveryCodeHasItsWordAndIsInTheTable) {
 
 TEST(StoreError, WhatHasNothingOfTheServersText) {
   const StoreError error("22023", {"token 5e7a is bad", "on host db1", "SELECT secret"});
-  EXPECT_STREQ(error.what(), "invalid: an argument was refused (SQLSTATE 22023)");
+  EXPECT_STREQ(error.what(), "invalid: an argument is invalid (SQLSTATE 22023)");
   EXPECT_EQ(error.server().hint, "SELECT secret");
 }
 

@@ -101,7 +101,7 @@ int audit(const AuditOptions& options) {
     fmt::print("{}\n", json_text(json));
   } else {
     if (seen.unsound > 0) {
-      fmt::print("TAMPERED WITH: {} of {} events are not sound, the first is {}\n", seen.unsound,
+      fmt::print("TAMPERED WITH: {} of {} events are invalid, the first is {}\n", seen.unsound,
                  seen.events, seen.first_unsound);
     } else {
       fmt::print("{} events, each follows the one before{}{}\n", seen.events,
@@ -128,7 +128,7 @@ const Command audit_command(
     Group::records, "audit", "print the audit log and verify its hash chain",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<AuditOptions>();
-      app.add_option("--since", options->since, "print the events after this number only");
+      app.add_option("--since", options->since, "print only the events after this number");
       app.add_option("--holds", options->holds,
                      "fail unless the log still contains this previously saved digest")
           ->transform(CLI::Validator(make_digest, ""))

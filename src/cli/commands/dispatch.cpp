@@ -113,10 +113,11 @@ void tell(const DispatchReport& report) {
   if (report.end == DispatchEnd::left && report.called &&
       report.what.value_or(outcome::unknown) == outcome::unknown) {
     log::error(
-        "unknown: {}: nobody knows whether it happened; look before you use a new request uid",
+        "unknown: {}: the action may have run; check the external system before you use a new "
+        "request uid",
         report.detail);
-    log::error("hint: ql3 status says how to record what you saw");
-    log::error("hint: --failed-status N, or any, says which exit statuses mean that it failed");
+    log::error("hint: ql3 status shows how to record the outcome");
+    log::error("hint: --failed-status N, or any, specifies which exit statuses mean failure");
   } else if (report.end == DispatchEnd::recorded) {
     log::write(report.what == outcome::succeeded ? log::Rank::info : log::Rank::error,
                fmt::format("{}: {}", what, report.detail));
@@ -192,9 +193,9 @@ int dispatch(DispatchCommand& options) {
   std::optional<OutputRelay> relay;
   if (options.database.json) relay.emplace();
   const SignalWatch signals(
-      "stopping: nothing more is started; a program that runs is not ended, its outcome is kept. "
-      "A second signal leaves both",
-      "leaving: the attempt is not waited for and will be observed");
+      "stopping: waiting for any running program and recording its outcome. Send a second signal "
+      "to exit without waiting",
+      "leaving: not waiting for the attempt; its outcome must be checked later");
   if (std::string fault = request_fault(options.request); !fault.empty()) {
     throw std::invalid_argument(fault);
   }
@@ -233,7 +234,7 @@ const Command dispatch_command(
                      "arguments of the action, a JSON object; a repeat must pass the same "
                      "(default {})");
       app.add_option("--writer", request.writer,
-                     "name of this process; by default host, process and a random part");
+                     "name of this caller (default: host, PID and a random suffix)");
       add_duration(
           app, "--observe-after", request.observe_after, Milliseconds(observe_after_min / 1000),
           Milliseconds(observe_after_max / 1000),
@@ -256,8 +257,8 @@ const Command dispatch_command(
       add_database_options(app, into->database);
       add_program_words(
           app, "PROGRAM", into->command,
-          "the program and its arguments, run without a shell; it is never killed. It finds "
-          "QL3_REQUEST_UID, QL3_ITEM, QL3_ACTION and QL3_ARGUMENTS in its environment");
+          "the program and its arguments. It runs without a shell and is never killed. Its "
+          "environment includes QL3_REQUEST_UID, QL3_ITEM, QL3_ACTION and QL3_ARGUMENTS");
       app.footer(std::string(requests) + exit_codes);
       return [into] { return dispatch(*into); };
     });

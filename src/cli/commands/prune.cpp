@@ -45,8 +45,9 @@ void remove_all(const DatabaseOptions& options, const char* what, const char* st
 
 int prune(const PruneOptions& options) {
   const std::string interval = retention_interval(options.older_than, options.database);
-  if (only_said(options.dry_run, fmt::format("remove what has been over for {}, {} rows at a time",
-                                             options.older_than, options.batch))) {
+  if (only_said(options.dry_run,
+                fmt::format("remove records that finished more than {} ago, {} rows at a time",
+                            options.older_than, options.batch))) {
     return done;
   }
   const Parameter parameters[] = {interval, std::to_string(options.batch)};
@@ -57,7 +58,7 @@ int prune(const PruneOptions& options) {
 
 int forget(const ForgetOptions& options) {
   if (!agreed(options.consent,
-              fmt::format("let the items of request {} be dispatched anew", options.request))) {
+              fmt::format("let the items of request {} be dispatched again", options.request))) {
     return options.consent.dry_run ? done : not_converged;
   }
   const Parameter parameters[] = {options.request, options.reason};

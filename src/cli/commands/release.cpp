@@ -132,7 +132,7 @@ int act_on_many(const TargetOptions& options, const TargetAct& what) {
   std::vector<Found> found = find(connection, options);
   if (found.empty()) {
     print_found(options, found);
-    log::info("no target of kind {} is {} and matches", options.kind, options.state);
+    log::info("no matching job of kind {} is {}", options.kind, options.state);
     return done;
   }
   // A person sees which before the question.

@@ -37,19 +37,20 @@ struct Metrics::Registered {
   }
 
   std::shared_ptr<prometheus::Registry> registry = std::make_shared<prometheus::Registry>();
-  Counters& passes = counters(*registry, "ql3_passes_total", "Passes, by how they ended");
+  Counters& passes = counters(*registry, "ql3_passes_total", "Passes, by result");
   Counters& targets = counters(*registry, "ql3_targets_total", "Claims that ended, by outcome");
-  Counters& verdicts = counters(*registry, "ql3_verdicts_total", "Answers of probes, by verdict");
-  Counters& fenced = counters(*registry, "ql3_fenced_total",
-                              "Claims that were not ours any more: late = our clock said so and "
-                              "nothing was sent, refused = the server did");
-  Counters& errors = counters(*registry, "ql3_store_errors_total",
-                              "Passes that an error of the store cost something");
+  Counters& verdicts = counters(*registry, "ql3_verdicts_total", "Probe responses, by verdict");
+  Counters& fenced =
+      counters(*registry, "ql3_fenced_total",
+               "Lost claims: late = expired by the local clock, refused = rejected by the server");
+  Counters& errors =
+      counters(*registry, "ql3_store_errors_total", "Passes affected by a database error");
   Gauges& safe = gauges(*registry, "ql3_safe", "1 when the last pass found nothing left to do");
-  Gauges& remaining = gauges(*registry, "ql3_remaining", "Targets that the last pass left");
+  Gauges& remaining = gauges(*registry, "ql3_remaining", "Jobs remaining after the last pass");
   Gauges& failed =
-      gauges(*registry, "ql3_failed", "Store errors and blind sources of the last pass");
-  Gauges& has_more = gauges(*registry, "ql3_has_more", "1 when there is more than a pass sees");
+      gauges(*registry, "ql3_failed", "Database errors and unreadable sources in the last pass");
+  Gauges& has_more =
+      gauges(*registry, "ql3_has_more", "1 when there are more jobs than one pass reads");
   Gauges& last = gauges(*registry, "ql3_last_pass_timestamp_seconds", "When the last pass ended");
   // Last: it stops before what it serves is gone.
   prometheus::Exposer server;

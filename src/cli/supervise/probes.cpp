@@ -61,7 +61,7 @@ class ProbeChooser {
     std::string kind = input::lower_case(text.substr(0, equals));
     std::replace(kind.begin(), kind.end(), '-', '_');  // a preset's name
     if (equals == std::string::npos || kind.find_first_of(":/@") != std::string::npos) {
-      throw std::invalid_argument("--probe is none of " + probe_forms());
+      throw std::invalid_argument("--probe must be one of " + probe_forms());
     }
     const std::string address = text.substr(equals + 1);
     const std::string rest = address.substr(address.find(':') + 1);
@@ -81,13 +81,13 @@ class ProbeChooser {
         built_in_[kind].scopes.push_back(scope);
     } else {
       throw std::invalid_argument(
-          fmt::format("--probe of kind \"{}\" is none of {}", kind, probe_forms()));
+          fmt::format("--probe of kind \"{}\" must be one of {}", kind, probe_forms()));
     }
   }
 
   void add_process(const std::string& kind, const std::string& mode) {
     if (!mode.empty() && mode != "container") {
-      throw std::invalid_argument("after process: comes nothing, or the word container");
+      throw std::invalid_argument("the process probe must be process: or process:container");
     }
     // Kinds share a probe, and with it one limit on pidfds.
     std::shared_ptr<WorkerProbe>& probe = process_probes_[mode];

@@ -26,7 +26,7 @@ namespace {
 // another.
 Descriptor raised(int low) {
   const int high = fcntl(low, F_DUPFD_CLOEXEC, 10);
-  if (high < 0) fail(errno, "no descriptor for a program");
+  if (high < 0) fail(errno, "could not allocate a file descriptor for the program");
   return Descriptor(high);
 }
 
@@ -107,7 +107,8 @@ struct Child {
 }
 
 void make_nonblocking(const Descriptor& descriptor) {
-  if (fcntl(descriptor.number(), F_SETFL, O_NONBLOCK) != 0) fail(errno, "no pipe to a program");
+  if (fcntl(descriptor.number(), F_SETFL, O_NONBLOCK) != 0)
+    fail(errno, "could not create a pipe for the program");
 }
 
 }  // namespace
@@ -133,7 +134,7 @@ int Descriptor::release() noexcept {
 
 Pipe Pipe::make() {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) fail(errno, "no pipe for a program");
+  if (pipe2(ends, O_CLOEXEC) != 0) fail(errno, "could not create a pipe for the program");
   return {Descriptor(ends[0]), Descriptor(ends[1])};
 }
 
@@ -152,7 +153,7 @@ pid_t start_program(const ProgramStart& start) {
     made.streams[number] = streams[number].number();
   }
   const pid_t child = fork();
-  if (child < 0) fail(errno, "no process for a program");
+  if (child < 0) fail(errno, "could not create a process for the program");
   if (child == 0) become(made);
   report.write_end.close();
   int code = 0;

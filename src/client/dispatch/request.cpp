@@ -21,21 +21,21 @@ bool is_text(std::string_view value) {
 std::string id_fault(std::string_view name, std::string_view value) {
   if (value.empty()) return fmt::format("{} is empty", name);
   if (value.size() > id_max) {
-    return fmt::format("{} has {} bytes, at most {} are possible", name, value.size(), id_max);
+    return fmt::format("{} has {} bytes; the limit is {}", name, value.size(), id_max);
   }
-  if (!is_text(value)) return fmt::format("{} is no UTF-8 text, or has a NUL character", name);
+  if (!is_text(value))
+    return fmt::format("{} is not valid UTF-8, or contains a NUL character", name);
   return {};
 }
 
 std::string arguments_fault(const std::string& text) {
   if (text.size() > arguments_max) {
-    return fmt::format("the arguments have {} bytes, at most {} are possible", text.size(),
-                       arguments_max);
+    return fmt::format("the arguments have {} bytes; the limit is {}", text.size(), arguments_max);
   }
-  if (!is_text(text)) return "the arguments are no UTF-8 text, or have a NUL character";
+  if (!is_text(text)) return "the arguments are not valid UTF-8, or contain a NUL character";
   if (!nlohmann::json::accept(text)) return "the arguments are no JSON";
   // Nothing but an object begins with this letter, whatever white space comes before it.
-  if (text[text.find_first_not_of(" \t\r\n")] != '{') return "the arguments are no JSON object";
+  if (text[text.find_first_not_of(" \t\r\n")] != '{') return "the arguments are not a JSON object";
   return {};
 }
 
@@ -47,12 +47,15 @@ std::string request_fault(const DispatchRequest& request) {
   }
   if (std::string fault = id_fault("the item", request.item); !fault.empty()) return fault;
   if (!is_kind(request.action)) {
-    return fmt::format("\"{}\" is no action: a letter, then letters, digits and _, all lower case",
-                       request.action.substr(0, 64));
+    return fmt::format(
+        "\"{}\" is not a valid action: use lower-case letters, digits and _, beginning with a "
+        "letter",
+        request.action.substr(0, 64));
   }
   if (!is_owner(request.writer)) {
-    return fmt::format("\"{}\" is no writer: letters, digits and . _ : - only, at most {}",
-                       request.writer.substr(0, 64), owner_max);
+    return fmt::format(
+        "\"{}\" is not a valid writer: use at most {} letters, digits or the characters . _ : -",
+        request.writer.substr(0, 64), owner_max);
   }
   constexpr Milliseconds least(observe_after_min / 1000), most(observe_after_max / 1000);
   if (request.observe_after < least || request.observe_after > most) {

@@ -40,24 +40,24 @@ void check_page(std::span<const ClaimedTarget> page, const ClaimRequest& request
     throw StoreError(StoreCode::malformed, phrase);
   };
   if (page.size() > static_cast<std::size_t>(request.page_size)) {
-    refuse("the page has more targets than were asked for");
+    refuse("the batch has more jobs than requested");
   }
   std::set<std::pair<std::string_view, std::string_view>> seen;
   for (const ClaimedTarget& one : page) {
-    if (one.target.kind.empty() || one.target.id.empty()) refuse("a target has no kind or no id");
+    if (one.target.kind.empty() || one.target.id.empty()) refuse("a job has no kind or no id");
     if (!seen.emplace(one.target.kind, one.target.id).second) {
-      refuse("the page has a target twice");
+      refuse("the batch contains a job twice");
     }
     if (!request.kinds.empty() && std::find(request.kinds.begin(), request.kinds.end(),
                                             one.target.kind) == request.kinds.end()) {
-      refuse("the page has a kind that was not asked for");
+      refuse("the batch has a kind that was not requested");
     }
-    if (one.owner != request.owner) refuse("a target of the page has another owner");
-    if (one.token != token) refuse("a target of the page has another token");
-    if (one.version < 1) refuse("a target of the page has a version below 1");
-    if (one.lease_left <= Milliseconds::zero()) refuse("a claim of the page has expired");
-    if (one.lease_left > request.lease) refuse("a claim of the page outlives the lease");
-    if (one.failure_count < 0) refuse("a target of the page has a negative failure count");
+    if (one.owner != request.owner) refuse("a job in the batch has another owner");
+    if (one.token != token) refuse("a job in the batch has another token");
+    if (one.version < 1) refuse("a job in the batch has a version below 1");
+    if (one.lease_left <= Milliseconds::zero()) refuse("a claim in the batch has expired");
+    if (one.lease_left > request.lease) refuse("a claim in the batch outlives the lease");
+    if (one.failure_count < 0) refuse("a job in the batch has a negative failure count");
   }
 }
 

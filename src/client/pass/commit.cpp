@@ -41,7 +41,7 @@ bool may_be_about_one(const StoreError& error) {
 }
 
 void check_size(std::size_t words, std::size_t asked) {
-  if (words != asked) throw StoreError(StoreCode::malformed, "a target is missing in the answer");
+  if (words != asked) throw StoreError(StoreCode::malformed, "a job is missing from the response");
 }
 
 }  // namespace
@@ -110,8 +110,8 @@ std::vector<Pass::Judged*> Pass::to_conclude() {
   }
   if (over > 0) {
     tell(tools_.listener, Level::warning,
-         fmt::format("{} more were judged not_running than the {} that may be put back: they are "
-                     "given back",
+         fmt::format("{} more jobs are not_running than the {} that may be requeued: their claims "
+                     "are released",
                      over, to_text(*options_.at_most)));
   }
   return some;

@@ -283,7 +283,7 @@ void Pass::give_back_waiting() {
       const std::vector<GivenBack> words = tools_.stores.claims.give_back(
           held_.holder(), targets, std::min<Clock::Length>(left, give_back_limit));
       if (words.size() != positions.size()) {
-        throw StoreError(StoreCode::malformed, "a target is missing in the answer");
+        throw StoreError(StoreCode::malformed, "a job is missing from the response");
       }
       for (std::size_t i = 0; i < positions.size(); ++i) {
         const bool released = words[i] == GivenBack::released;
@@ -292,7 +292,7 @@ void Pass::give_back_waiting() {
       }
       return;
     } catch (const StoreError& error) {
-      tell(tools_.listener, Level::warning, fmt::format("giving back: {}", error.what()));
+      tell(tools_.listener, Level::warning, fmt::format("releasing claims: {}", error.what()));
       const Clock::Time again = clock_.now() + backoff.next();
       if (error.retryable() && tries < give_back_tries && again < deadline &&
           sleep_until(clock_, again, shutdown_.cancel)) {

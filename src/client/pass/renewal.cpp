@@ -17,7 +17,7 @@ Heartbeat::Went renew(ClaimStore& store, HeldPage& page, Milliseconds lease, Clo
         std::min<Clock::Length>({kept.deadline - now, lease / 3, std::chrono::seconds(5)});
     const std::vector<Renewed> words = store.renew_page(page.holder(), kept.targets, lease, limit);
     if (words.size() != kept.targets.size()) {
-      throw StoreError(StoreCode::malformed, "a renewal is missing in the answer");
+      throw StoreError(StoreCode::malformed, "a renewal is missing from the response");
     }
     const Clock::Time answered = clock.now();
     for (std::size_t i = 0; i < words.size(); ++i) {

@@ -20,7 +20,7 @@ namespace {
 std::optional<std::string_view> finished_detail(dispatch_state state) {
   switch (state) {
     case dispatch_state::succeeded:
-      return "it succeeded before, so nothing was run now; only a new order gets a new request uid";
+      return "it succeeded before, so nothing was run now; use a new request uid only for a new operation";
     case dispatch_state::failed:
       return "it failed before, and nothing was run now; to try again, use a new request uid";
     case dispatch_state::not_sent:
@@ -63,8 +63,8 @@ message_text<512> explained(std::string_view what, const attempt_row& row, std::
   return detail;
 }
 message_text<512> unknown_detail(const attempt_row& row) {
-  return explained("nobody knows whether it happened: look before you use a new request uid", row,
-                   " has the commands that record what you saw");
+  return explained("the action may have run: check the external system before you use a new request uid", row,
+                   " shows the commands that record the outcome");
 }
 
 // `stored` is absent if every attempt of the item was released, which proves that none was sent.
@@ -79,7 +79,7 @@ std::string_view stored_outcome(const std::optional<attempt_row>& stored) {
 // item's lock.
 claim_verdict claim_item(const dispatch_request& request) {
   std::optional<attempt_row> const own = attempt_of_token(request.name, request.with.digest);
-  if (own && own->facts.released) return {"released", own, "the token was released: make a new one"};
+  if (own && own->facts.released) return {"released", own, "the token was released: generate a new one"};
   std::optional<attempt_row> const done = concluded_attempt(request.name);
   if (std::optional<std::string_view> const key = difference_from_known(request.name, request.what)) {
     std::optional<attempt_row> const stored = done ? done : unreleased_attempt(request.name);
@@ -96,9 +96,8 @@ claim_verdict claim_item(const dispatch_request& request) {
   if (std::optional<attempt_row> const present = own ? own : unreleased_attempt(request.name)) {
     if (is_own(*present, request)) return {"recorded", present, {}};
     if (is_unknown(*present)) return {"unknown", present, kept_view(unknown_detail(*present))};
-    return {
-        "foreign", present,
-        kept_view(explained("another attempt has this item, and may still run", *present, " says what becomes of it"))};
+    return {"foreign", present,
+            kept_view(explained("another attempt has this item, and may still run", *present, " shows its state"))};
   }
   live_lineage const live = writing_lineage();
   if (std::optional<halt_reason> const why = halted(live)) {
@@ -163,9 +162,9 @@ bool permit_attempt(const item_name& name, std::string_view writer, const token&
   update_attempt(name, *own);
   // The claim that is permitted is visible; it must also survive. The error takes the mark back.
   if (!standbys_have_all())
-    throw error(sqlstate::lock_not_available, "the claim is not yet proven to be durable",
-                "Repeat with the same permit id; if it persists, look at synchronous_standby_names "
-                "and its standbys.");
+    throw error(
+        sqlstate::lock_not_available, "the claim is not yet proven to be durable",
+        "Retry with the same permit id. If the error persists, check synchronous_standby_names and the standbys.");
   remember_permit(name, with.digest);
   return true;
 }

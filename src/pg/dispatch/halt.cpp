@@ -53,7 +53,7 @@ void commit_halt() {
   if (IsTransactionBlock() || standbys_have_all()) return force_synchronous_commit();
   commit_without_standbys();
   warn("01000", "the halt is in force here, and the standbys do not have it yet",
-       "Should one of them be promoted before they do, halt again there.");
+       "If a standby is promoted before it receives the halt, halt dispatch again there.");
 }
 
 Datum halt_dispatch(FunctionCallInfo fcinfo) {
@@ -123,7 +123,7 @@ void begin_permit() {
   wait_shared_lock(lock_space::permit, 0);
   if (call([] { return count_holders(lock_space::halt); }) > 0)
     throw error(sqlstate::lock_not_available, "an operator is halting dispatch",
-                "Repeat with the same permit id: the answer says whether it is halted.");
+                "Retry with the same permit id to find out whether dispatch is halted.");
 }
 
 }  // namespace ql3::pg

@@ -162,7 +162,7 @@ Datum confirm_promotion(FunctionCallInfo fcinfo) {
   std::string_view const method = given.text(2, "method");
   if (method != "synchronous" && method != "drained")
     throw error(sqlstate::invalid_parameter, (message_text<256>() << "unknown method " << quoted{method}).view(),
-                "The methods are synchronous and drained; docs/dispatch.md says what each asserts.");
+                "The methods are synchronous and drained. See docs/dispatch.md.");
   std::string_view const reason = given.reason(3);
   bool const confirmed = in_session([&] {
     require_kind(operators, dispatch_kind);
@@ -220,8 +220,9 @@ uuid_value ensure_lineage_row(const live_lineage& live) {
 
 std::optional<halt_reason> halted(const live_lineage& live) {
   if (is_halted_by_hand())
-    return halt_reason{"dispatch is halted by an operator",
-                       "ql3.ql3_unhalt_dispatch(halt, reason) ends it; the view ql3.dispatch_halted shows its id."};
+    return halt_reason{
+        "dispatch is halted by an operator",
+        "End the halt with ql3.ql3_unhalt_dispatch(halt, reason). The view ql3.dispatch_halted shows its id."};
   if (dispatch_after_promotion == after_promotion_allow || !live.has_others) return std::nullopt;
   rows const gap = unconfirmed.run(live_params(live));
   if (gap.empty()) return std::nullopt;
@@ -232,15 +233,15 @@ std::string_view how_to_confirm(const live_lineage& live) {
   message_text<512> hint;
   hint
       << "Commits of an earlier history may be missing here. When that is ruled out: SELECT ql3.ql3_confirm_promotion('"
-      << live.system_identifier << "', " << live.timeline
-      << ", method, reason); docs/dispatch.md says what each method asserts.";
+      << live.system_identifier << "', " << live.timeline << ", method, reason); see docs/dispatch.md for the methods.";
   return keep_text(hint.view());
 }
 
 void define_lineage_settings() {
   DefineCustomEnumVariable(
-      "ql3.dispatch_after_promotion", "What a dispatch does after a promotion or restore that may have lost commits.",
-      "halt: nothing new until ql3_confirm_promotion; allow: go on (a second call is possible).",
+      "ql3.dispatch_after_promotion",
+      "Sets the behavior of dispatch after a promotion or restore that may have lost commits.",
+      "With halt, dispatch waits for ql3_confirm_promotion. With allow, it continues, and an action can run twice.",
       &dispatch_after_promotion, after_promotion_halt, after_promotion_words, PGC_SUSET, 0, nullptr, nullptr, nullptr);
 }
 

@@ -187,7 +187,7 @@ void update_tombstone(const item_name& name, const attempt_row& row) {
   // Somebody has to find out what really happened, and needs the names for that.
   if (facts_disagree(row.facts)) to.text(name.request_uid).text(name.item);
   else to.null().null();
-  if (update_row.write(to) != 1) throw error("40001", "the attempt was forgotten meanwhile", "Repeat the call.");
+  if (update_row.write(to) != 1) throw error("40001", "the attempt was deleted concurrently", "Repeat the call.");
 }
 
 void bury(const item_name& name, const attempt_row& row, instant clock) {

@@ -68,7 +68,7 @@ void require_extension_owner(const char* what) {
   });
   if (!owner)
     throw error(sqlstate::insufficient_privilege,
-                (message_text<128>() << what << "() is for the owner of the extension").view());
+                (message_text<128>() << what << "() can only be called by the owner of the extension").view());
 }
 
 void run_utility(const char* sql) {
@@ -93,7 +93,7 @@ void change_rights(const char* verb, const char* direction, std::string_view rol
 
 Datum keep_to_owner(FunctionCallInfo fcinfo) {
   if (!creating_extension)
-    throw error(sqlstate::not_in_prerequisite_state, "only the script of an extension may call this");
+    throw error(sqlstate::not_in_prerequisite_state, "this function can only be called from an extension script");
   Datum const schema = arguments(fcinfo).datum(0, "schema");
   in_session([&] {
     rows const found = rights_of_others.run(params().add(schema));
@@ -131,7 +131,8 @@ grant_request read_request(const arguments& given) {
   request.bits = profile_of(request.profile);
   if (read_kinds(given, 2)) request.kinds = given.datum(2, "kinds");
   if (request.kinds && request.bits == backup)
-    throw error(sqlstate::invalid_parameter, "the profile backup is for every kind", "Leave kinds out.");
+    throw error(sqlstate::invalid_parameter, "the backup profile cannot be limited to some kinds",
+                "Omit the kinds argument.");
   return request;
 }
 
@@ -143,7 +144,7 @@ void refuse_some_of_every(const grant_request& request) {
               (message_text<256>() << "role " << quoted{request.role_name} << " has the profile "
                                    << quoted{request.profile} << " for every kind")
                   .view(),
-              "To leave it some kinds, revoke the whole profile and grant those, in one transaction.");
+              "To limit the role to some kinds, revoke the profile and grant those kinds in one transaction.");
 }
 
 Datum grant(FunctionCallInfo fcinfo) {
@@ -168,7 +169,7 @@ Datum revoke(FunctionCallInfo fcinfo) {
     if (request.kinds && reduce_grant.write(request.with_kinds(request.named())) != 0) return;
     if (remove_grant.write(request.with_kinds(request.named())) == 0)
       throw error(sqlstate::undefined_object,
-                  (message_text<256>() << "role " << quoted{request.role_name} << " has not the profile "
+                  (message_text<256>() << "role " << quoted{request.role_name} << " does not have the profile "
                                        << quoted{request.profile} << (request.kinds ? " for these kinds" : ""))
                       .view());
     // Profiles overlap: take everything, give back what the others still grant.

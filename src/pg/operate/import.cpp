@@ -99,7 +99,7 @@ bounded<std::string_view> import_all(const import_request& request) {
   if (!from)
     throw error(sqlstate::undefined_object,
                 (message_text<256>() << "no source is attached for kind " << quoted{request.kind}).view(),
-                "ql3.ql3_attach_source(kind, relation) attaches one.");
+                "Attach one with ql3.ql3_attach_source(kind, relation).");
   bounded<wanted_row> wanted;
   for (std::string_view id : request.ids) wanted.push_back({id, {}, false, {}});
   source_reader reader(*from);

@@ -28,7 +28,8 @@ std::int64_t prune_rows(std::int64_t older_than, int batch) {
   mine.require_some();
   intend_to_write("recovery_kinds", "dispatches", "dispatch_tombstones", "recovery_pages", "judgements");
   if (!try_transaction_lock(lock_space::prune, 0))
-    throw error(sqlstate::lock_not_available, "another prune is in progress", "Repeat it: the first one ends soon.");
+    throw error(sqlstate::lock_not_available, "another prune is in progress",
+                "Retry after the other call has finished.");
   instant const clock = clock_now();
   instant const cutoff = later(clock, -older_than);
   int left = batch;
@@ -81,8 +82,7 @@ Datum forget(FunctionCallInfo fcinfo) {
       throw error(
           sqlstate::object_in_use,
           (message_text<256>() << "request " << quoted{request_uid} << " has attempts that are not pruned").view(),
-          "ql3.ql3_prune(older_than) turns decided attempts into tombstones; what is claimed, unknown or in "
-          "conflict stays.");
+          "Run ql3.ql3_prune(older_than) first. Attempts that are claimed, unknown or in conflict cannot be pruned.");
     forget_permit(request_uid);
     std::int64_t const removed = remove_tombstones(request_uid, forget_max);
     if (removed > 0) {

@@ -41,7 +41,7 @@ std::int64_t find_changes(differences& seen, std::string_view extension, std::st
     std::string_view const form = present ? found.text(at, form_text) : std::string_view{};
     if (!present || !shipped || form != line.form)
       if (long_text* text = seen.next()) {
-        *text << (!present ? "missing: " : !shipped ? "not ours: " : "changed: ") << (shipped ? line.object : object);
+        *text << (!present ? "missing: " : !shipped ? "unexpected: " : "changed: ") << (shipped ? line.object : object);
         if (present && shipped) *text << " (shipped: " << line.form << ") (here: " << form << ")";
       }
     if (shipped) more = next_line(contract, line);

@@ -184,8 +184,8 @@ Datum catalog_form_rows(FunctionCallInfo fcinfo) {
   std::string_view const extension = given.text(0, "extension");
   if (extension != core_extension && extension != ledger_extension)
     throw error(sqlstate::invalid_parameter,
-                (message_text<256>() << "no extension of ours: " << quoted{extension}).view(),
-                "They are ql3 and ql3_ledger.");
+                (message_text<256>() << "not a ql3 extension: " << quoted{extension}).view(),
+                "The extensions are ql3 and ql3_ledger.");
   result_set result(fcinfo);
   in_session(
       [&](session& opened) {

@@ -22,7 +22,7 @@ constexpr check backup_check{"backup", level_warning, for_backup};
 
 // Exactly the capabilities of this version's contract; those of `ql3` name the protocols of its rows.
 constinit statement capabilities{
-    "SELECT coalesce(w.contract || ' ' || w.version, format('(not ours: %s %s)', c.contract, c.version)),"
+    "SELECT coalesce(w.contract || ' ' || w.version, format('(unexpected: %s %s)', c.contract, c.version)),"
     "       (c.version, c.capabilities) IS NOT DISTINCT FROM (w.version, w.capabilities)"
     "  FROM (VALUES ('control-core'::text, 7, '{\"cluster_recovery_claim\": 1}'::jsonb),"
     "               ('ql3', 1, '{\"at_most_once_dispatch\": 1, \"protocol\": 1, \"recovery_claims\": 1}'))"
@@ -121,8 +121,8 @@ void check_versions(readiness& to) {
   if (sql == library) to.good(version_check, detail.view());
   else
     to.bad(version_check, detail.view(),
-           "ALTER EXTENSION ql3 UPDATE; or, where the library is the older one, install that package and connect "
-           "anew.");
+           "Run ALTER EXTENSION ql3 UPDATE. If the library is the older version, install the newer package and "
+           "reconnect.");
 }
 
 void check_installation(readiness& to) {
@@ -138,19 +138,17 @@ void check_installation(readiness& to) {
     }
     if (bad.empty()) to.good(capabilities_check, good.view());
     else
-      to.bad(capabilities_check,
-             (long_text() << "ql3.schema_capabilities does not say just this: " << bad.view()).view(), reinstall);
+      to.bad(capabilities_check, (long_text() << "ql3.schema_capabilities does not match: " << bad.view()).view(),
+             reinstall);
   });
   to.run(catalog_check, [&] {
     if (same) compare_catalog(to, catalog_check, core_extension, shipped_contract());
-    else to.bad(catalog_check, "not compared: this library ships another version", "See the check version.");
+    else to.bad(catalog_check, "not compared: this library ships another version", "See the version check.");
   });
   to.run(installation_check, [&] {
     rows const found = installations.run(params());
     if (found.number(0, 1) == 1) to.good(installation_check, "has its id");
-    else
-      to.bad(installation_check, "ql3.installation must hold one row: no claim and no dispatch works without",
-             reinstall);
+    else to.bad(installation_check, "ql3.installation must hold one row: claims and dispatches require it", reinstall);
   });
 }
 
@@ -161,12 +159,12 @@ void check_rights(readiness& to) {
     std::string_view remedy;
   };
   constexpr question checks[] = {
-      {rights_check, "nobody has more than ql3_grant gave",
-       "REVOKE it, or give a profile with ql3.ql3_grant(role, profile), which records who has what."},
-      {grants_check, "every granted profile is whole",
+      {rights_check, "no role has privileges beyond its profiles",
+       "REVOKE it, or grant a profile with ql3.ql3_grant(role, profile)."},
+      {grants_check, "every granted profile is complete",
        "SELECT ql3.ql3_grant(role, profile, kinds) FROM ql3.granted_profiles JOIN pg_roles ON oid = role gives it "
        "again."},
-      {granted_roles_check, "every role that got a profile is there",
+      {granted_roles_check, "every role with a profile exists",
        "A dump leaves these grants out. ql3.ql3_grant(role, profile, kinds) writes the present name down; DELETE FROM "
        "ql3.granted_profiles WHERE role NOT IN (SELECT oid FROM pg_roles) forgets who is gone."}};
   for (const question& each : checks)
@@ -197,11 +195,11 @@ void check_rights(readiness& to) {
     differences seen;
     rows const found = can_act_as_owner.run(params());
     for (int at = 0; at < found.size(); ++at) seen.note(found.text(at, 1));
-    if (seen.none()) to.good(owner_check, "nobody but superusers can act as the owner");
+    if (seen.none()) to.good(owner_check, "only superusers can act as the owner");
     else
       to.bad(owner_check, seen.detail(),
-             "Such a role reads or writes the tables past every function: REVOKE the membership, or give the extension "
-             "an owner of its own.");
+             "Such a role can access the tables directly. REVOKE the membership, or give the extension a dedicated "
+             "owner.");
   });
 }
 
@@ -246,7 +244,7 @@ void check_ledger(readiness& to) {
       return;
     }
     if (installed_version() != library_version()) {
-      to.bad(ledger_check, "not compared: this library ships another version", "See the check version.");
+      to.bad(ledger_check, "not compared: this library ships another version", "See the version check.");
       return;
     }
     differences seen;

@@ -18,7 +18,7 @@ void readiness::failed(const check& which, ErrorData* raised) {
   detail << "could not be checked: " << std::string_view(raised->message == nullptr ? "unknown error" : raised->message)
          << " (SQLSTATE " << call([&] { return std::string_view(pstrdup(unpack_sql_state(raised->sqlerrcode))); })
          << ")";
-  bad(which, detail.view(), "Mend what the error names, then ask again.");
+  bad(which, detail.view(), "Fix the error, then run the check again.");
 }
 
 namespace {

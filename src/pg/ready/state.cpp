@@ -48,8 +48,8 @@ void check_standbys(readiness& to) {
     to.good(standbys_check, "no standby is connected");
   } else {
     detail << found.number(0, 2) << " standbys stream, and synchronous_standby_names is empty: a promotion can lose "
-           << "dispatches that were answered, and halts dispatch until somebody confirms";
-    to.bad(standbys_check, detail.view(), "Set synchronous_standby_names to what may be promoted.");
+           << "acknowledged dispatches, and halts dispatch until an operator confirms it";
+    to.bad(standbys_check, detail.view(), "List the standbys that may be promoted in synchronous_standby_names.");
   }
 }
 
@@ -59,8 +59,8 @@ void check_halt(readiness& to) {
   if (std::optional<halt_reason> const why = halted(live)) to.bad(halt_check, why->message, why->hint);
   else if (std::optional<std::string_view> const lost = lost_permit(live.installation))
     to.bad(halt_check,
-           (long_text() << "commits that were answered are gone, as after pg_resetwal: " << *lost
-                        << " got a permission that no row tells of, so dispatch halts")
+           (long_text() << "acknowledged commits are missing, as after pg_resetwal: " << *lost
+                        << " received a permit that has no record, so dispatch halts")
                .view(),
            how_to_confirm(live));
   else to.good(halt_check, "dispatch is not halted");
@@ -73,12 +73,13 @@ void check_shared_memory(readiness& to) {
     return;
   }
   long_text detail;
-  detail << "the server has no shared memory to give (" << std::string_view(refused->message)
-         << "): claims read more, and what was listed late is offered later";
+  detail << "the server has no shared memory available (" << std::string_view(refused->message)
+         << "): claims read more rows, and jobs that are listed late are found later";
   bool const is_disk = refused->sqlerrcode == ERRCODE_DISK_FULL;
   to.bad(memory_check, detail.view(),
-         is_disk ? "Make room in /dev/shm (a container's --shm-size); the next claims take it."
-                 : "Restart the server: what it keeps for this was used up, as a session with very many locks does.");
+         is_disk ? "Free space in /dev/shm, or raise the container's --shm-size."
+                 : "Restart the server. Its spare shared memory is exhausted, which a session with very many locks can "
+                   "cause.");
 }
 
 // A target whose versions are used up is parked, so only parked ones are read. After a new start it gets versions that
@@ -114,7 +115,7 @@ bool report_source(readiness& to, const source& each) {
   (void)reader.page(place{}, page_rows_max, false);
   if (reader.is_blind()) {
     detail << "blind: " << reader.why().message << " (SQLSTATE " << std::string_view(reader.why().sqlstate) << ")";
-    to.bad(which, detail.view(), "Mend the relation, or attach another one. The other kinds are not affected.");
+    to.bad(which, detail.view(), "Fix the relation, or attach another one. The other kinds are not affected.");
     return true;
   }
   if (reader.is_partial()) {
@@ -122,15 +123,17 @@ bool report_source(readiness& to, const source& each) {
     return true;
   }
   if (reader.flaw() != nullptr) {
-    to.bad(which, (detail << "a row cannot be a target and is passed over: " << reader.flaw()).view(),
-           "Mend such rows, or have the relation leave them out.");
+    to.bad(which, (detail << "a row is not a valid job and is skipped: " << reader.flaw()).view(),
+           "Fix these rows, or exclude them from the relation.");
     return true;
   }
   resolved_source now{};
   if (resolve(each, now)) return false;  // gone since it was read
   if (each.kind != dispatch_kind && trace_column(now.relation, "lost_at").access != column_access::indexed) {
-    to.bad(which, (detail << "slow: lost_at leads no index, so that every claim reads the whole relation").view(),
-           "CREATE INDEX on lost_at and id of the table behind it.");
+    to.bad(which,
+           (detail << "slow: lost_at is not the first column of any index, so every claim reads the whole relation")
+               .view(),
+           "CREATE INDEX on lost_at and id of the underlying table.");
     return true;
   }
   if (each.transition_name && is_transition_gone(each)) {
@@ -156,10 +159,10 @@ bool report_source(readiness& to, const source& each) {
 
 void check_state(readiness& to) {
   if (call([] { return RecoveryInProgress(); }))
-    to.bad(primary_check, "this server is a standby: it observes, and refuses every claim",
+    to.bad(primary_check, "this server is a standby: jobs can be observed but not claimed",
            "Connect to the primary; target_session_attrs=read-write finds it.");
   else {
-    to.good(primary_check, "this server takes writes");
+    to.good(primary_check, "this server is writable");
     to.run(standbys_check, [&] { check_standbys(to); });
     to.run(halt_check, [&] { check_halt(to); });
     to.run(memory_check, [&] { check_shared_memory(to); });
@@ -172,18 +175,17 @@ void check_state(readiness& to) {
     if (!names) to.good(event_trigger_check, "none");
     else
       to.bad(event_trigger_check, *names,
-             "They run inside CREATE, ALTER and DROP EXTENSION with the rights of whoever does it: know what they do.");
+             "Review them. They run during CREATE, ALTER and DROP EXTENSION with the caller's privileges.");
   });
   to.run(drop_check, [&] {
     if (!granted_kinds(any_profile).has(dispatch_kind) || !any_dispatch.run(params()).boolean(0, 1))
-      to.good(drop_check, "nothing was dispatched that DROP EXTENSION ql3 would forget");
+      to.good(drop_check, "there are no dispatch records for DROP EXTENSION ql3 to delete");
     else if (is_guarded_against_drop())
-      to.good(drop_check, "DROP EXTENSION ql3 is refused without CASCADE: it would forget what was dispatched");
+      to.good(drop_check, "DROP EXTENSION ql3 requires CASCADE, because it would delete dispatch records");
     else
-      to.bad(drop_check,
-             "DROP EXTENSION ql3 would forget what was dispatched, and the same action would get permission again",
-             "The next dispatch makes the view that keeps the server from it; the extension's owner needs CREATE on "
-             "the database.");
+      to.bad(
+          drop_check, "DROP EXTENSION ql3 would delete dispatch records, so an action could run again",
+          "The next dispatch creates a view that prevents this. The extension's owner needs CREATE on the database.");
   });
 }
 
@@ -197,8 +199,8 @@ void check_sources(readiness& to) {
     for (const source& each : attached_sources()) {
       if (!mine.has(each.kind)) continue;
       if (clock_now() - start > sources_time_max) {
-        to.bad(source_check, "not every source was looked at: the ones before took too long",
-               "ql3.ql3_observe(1, ARRAY[kind]) looks at one.");
+        to.bad(source_check, "some sources were not checked, because earlier ones took too long",
+               "Check one with ql3.ql3_observe(1, ARRAY[kind]).");
         return;
       }
       ++seen;

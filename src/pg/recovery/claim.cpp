@@ -41,15 +41,16 @@ void add_row(result_set& result, std::string_view kind, const facts& now, instan
 }
 
 void warn_long(std::string_view kind, std::string_view id) {
-  warn("22001", (message_text<512>() << "the further columns of " << kind << " " << quoted{id} << " exceed "
-                                     << source_json_max << " bytes, or one of its page is no JSON: left out")
+  warn("22001", (message_text<512>() << "the additional columns of " << kind << " " << quoted{id} << " exceed "
+                                     << source_json_max
+                                     << " bytes, or a value in the batch cannot be converted to JSON; they are omitted")
                     .view());
 }
 
 [[noreturn]] void refuse_other(const char* argument) {
   throw error(sqlstate::invalid_parameter,
               (message_text<160>() << "the token was used with another " << argument).view(),
-              "A claim is repeated with the same arguments; a new claim needs a new token.");
+              "Repeat a claim with the same arguments, or use a new token for a new claim.");
 }
 
 void check_same_request(const remembered_page& page, const claim_request& request,
@@ -93,8 +94,7 @@ void return_held(result_set& result, const remembered_page& page, const token& w
     held.push_back({*row, from == sources.end() ? nullptr : &*from});
   }
   if (held.empty())
-    throw error(sqlstate::invalid_parameter, "the page of this token is over",
-                "A token claims once; a new claim needs a new token.");
+    throw error(sqlstate::invalid_parameter, "the page of this token is over", "Use a new token for each new claim.");
   std::sort(held.begin(), held.end(), [](const held_target& a, const held_target& b) {
     return std::tie(a.row.lost_at, a.row.kind, a.row.id) < std::tie(b.row.lost_at, b.row.kind, b.row.id);
   });
@@ -160,7 +160,7 @@ Datum claim_as(const char* function, FunctionCallInfo fcinfo, bool with_names) {
       if (!try_transaction_lock(lock_space::token,
                                 lock_key("token", {reinterpret_cast<const char*>(with.digest), digest_size})))
         throw error(sqlstate::lock_not_available, "a claim with this token is still in progress",
-                    "Repeat it: the first one commits or ends soon.");
+                    "Retry after the other call has finished.");
       if (std::optional<remembered_page> const known = find_page(with.digest)) {
         check_same_request(*known, request, kinds);
         return_held(result, *known, with, mine, sources);

@@ -74,15 +74,14 @@ Datum require_fence(FunctionCallInfo fcinfo) {
       throw error(
           sqlstate::not_in_prerequisite_state,
           (message_text<256>() << "the claim of " << name.kind << " " << quoted{name.id} << " is fenced").view(),
-          "Somebody else has it, it ran out, or it was ended: change nothing and claim anew.");
+          "The claim has expired, has ended or belongs to another supervisor. Claim the job again before changing it.");
     std::optional<source> const from = source_of(name.kind);
     listing const listed = listing_of(*found.row, from ? &*from : nullptr);
     if (is_over(listed))
-      throw error(sqlstate::not_in_prerequisite_state,
-                  (message_text<256>() << name.kind << " " << quoted{name.id}
-                                       << " is no longer what was claimed: its incident is over")
-                      .view(),
-                  "Another attempt runs, or it ended: change nothing, and settle the claim as resolved.");
+      throw error(
+          sqlstate::not_in_prerequisite_state,
+          (message_text<256>() << name.kind << " " << quoted{name.id} << " has changed since it was claimed").view(),
+          "The claimed attempt has ended. Leave the job unchanged and settle the claim as resolved.");
     if (from && listed == listing::unknown) refuse_blind(*from);
     let_it_last(found.row->control.expires_at);
     result_row().text(found.row->run_id).time(found.row->lost_at).into(result);

@@ -44,7 +44,7 @@ locked_control still_held(const claim_name& name) {
   if (!row || row->control.st != state::claimed || row->control.version != name.version ||
       !same_digest(row->token_digest, name.token_digest))
     throw error(sqlstate::not_in_prerequisite_state, "the transition ended the claim that it was called under",
-                "A transition changes the user's row only; the claim is settled by ql3_conclude.");
+                "A transition must change only the job. ql3_conclude settles the claim.");
   return *row;
 }
 

@@ -145,8 +145,8 @@ bool vanished_too_often(const locked_control& of, std::int32_t failure_count, in
 
 void define_vanished_settings() {
   DefineCustomIntVariable("ql3.max_vanished_owners",
-                          "Parks a target whose claims ran out in a row with so many distinct owners; 0 never does.",
-                          "A target that ends whoever probes it takes no more of them with it.", &max_vanished_owners,
+                          "Parks a job after consecutive claims by this many distinct owners expire; 0 turns it off.",
+                          "This limits the damage from a job that crashes its supervisor.", &max_vanished_owners,
                           max_vanished_default, 0, looked_at_max, PGC_SUSET, 0, nullptr, nullptr, nullptr);
 }
 

@@ -36,7 +36,7 @@ std::int64_t last_judgement(own_table& history) {
 
 // The rows that CREATE EXTENSION makes are each server's own.
 Datum keep_own_rows(FunctionCallInfo fcinfo) {
-  if (!CALLED_AS_TRIGGER(fcinfo)) throw error("39P01", "ql3_keep_own_rows() is a trigger");
+  if (!CALLED_AS_TRIGGER(fcinfo)) throw error("39P01", "ql3_keep_own_rows() must be called as a trigger");
   return PointerGetDatum(static_cast<void*>(nullptr));
 }
 

@@ -50,7 +50,7 @@ void add_blind(result_set& result, const source_reader& reader) {
   char detail[300];
   if (reader.is_blind()) pg_snprintf(detail, sizeof detail, "%s: %s", reader.why().sqlstate, reader.why().message);
   else if (reader.is_partial()) pg_snprintf(detail, sizeof detail, "42501: %s", reader.on_row_security().what.data());
-  else pg_snprintf(detail, sizeof detail, "22000: a row cannot be a target: %s", reader.flaw());
+  else pg_snprintf(detail, sizeof detail, "22000: a row is not a valid job: %s", reader.flaw());
   result_row()
       .text(reader.from().kind)
       .null()

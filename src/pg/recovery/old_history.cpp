@@ -73,8 +73,8 @@ void remove_old_history(int written) {
 }
 
 void define_history_settings() {
-  DefineCustomIntVariable("ql3.keep_history", "How long judgements are kept; 0 = until ql3_prune.",
-                          "Calls that write history remove a few rows that are older.", &keep_minutes, thirty_days, 0,
+  DefineCustomIntVariable("ql3.keep_history", "Sets how long history is kept; 0 keeps it until ql3_prune.",
+                          "Each call that writes history deletes a few older rows.", &keep_minutes, thirty_days, 0,
                           INT_MAX, PGC_SUSET, GUC_UNIT_MIN, nullptr, nullptr, nullptr);
 }
 

@@ -111,7 +111,7 @@ void require_statement_of_its_own(FunctionCallInfo fcinfo, const char* what) {
                 "setAutoCommit(true).");
   if (!call([&] { return is_whole_statement(fcinfo, what); }))
     throw error(sqlstate::active_sql_transaction,
-                (message_text<128>() << what << "() must be a statement of its own").view(),
+                (message_text<128>() << what << "() must be called as a separate statement").view(),
                 "Send SELECT ql3.ql3_dispatch_permit(...) alone and without a row limit: not from "
                 "a function, DO or "
                 "cursor, not as part of another query.");

@@ -139,8 +139,8 @@ std::uint64_t statement::write(const params& arguments) {
 
 void statement::write_one(const params& arguments) {
   if (write(arguments) != 1)
-    throw error(sqlstate::not_in_prerequisite_state, "a trigger or rule keeps ql3 from writing its tables",
-                "Drop it: what ql3 answers, it must have written.");
+    throw error(sqlstate::not_in_prerequisite_state, "a trigger or rule prevents ql3 from writing its tables",
+                "Drop the trigger or rule.");
 }
 
 }  // namespace ql3::pg

@@ -102,8 +102,8 @@ void write_halts() {
 [[noreturn]] void refuse_for(std::int32_t pid) {
   message_text<256> hint;
   hint << "Commit or roll back in process " << pid << ", or SELECT pg_terminate_backend(" << pid
-       << "). ql3.ql3_halt_dispatch(reason) waits for nobody.";
-  throw error(sqlstate::lock_not_available, "another operator's act is not committed yet", hint.view());
+       << "). ql3.ql3_halt_dispatch(reason) does not wait for other operators.";
+  throw error(sqlstate::lock_not_available, "another operator's action is not committed yet", hint.view());
 }
 
 }  // namespace
@@ -139,7 +139,7 @@ void audit_halts_if_free() {
 namespace {
 
 Datum refuse_change(FunctionCallInfo fcinfo) {
-  if (!CALLED_AS_TRIGGER(fcinfo)) throw error("39P01", "ql3_refuse_change() is a trigger");
+  if (!CALLED_AS_TRIGGER(fcinfo)) throw error("39P01", "ql3_refuse_change() must be called as a trigger");
   auto const* data = reinterpret_cast<const TriggerData*>(fcinfo->context);
   throw error(
       sqlstate::not_in_prerequisite_state,

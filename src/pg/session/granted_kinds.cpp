@@ -101,24 +101,24 @@ void granted_kinds::require(std::string_view kind) const {
   if (has(kind)) return;
   refused const who = who_lacks(profiles_);
   throw error(sqlstate::insufficient_privilege,
-              (message_text<384>() << "role " << quoted{who.role} << " has not the profile " << who.profile
+              (message_text<384>() << "role " << quoted{who.role} << " does not have the profile " << who.profile
                                    << " for kind " << quoted{kind})
                   .view(),
-              (message_text<384>() << "The owner of ql3 gives it: SELECT ql3.ql3_grant(" << who.argument << ", '"
-                                   << who.profile << "', '{" << kind << "}').")
+              (message_text<384>() << "The extension's owner can grant it: SELECT ql3.ql3_grant(" << who.argument
+                                   << ", '" << who.profile << "', '{" << kind << "}').")
                   .view());
 }
 
 void granted_kinds::require_some() const {
   if (every_ || count_ > 0) return;
   refused const who = who_lacks(profiles_);
-  throw error(
-      sqlstate::insufficient_privilege,
-      (message_text<384>() << "role " << quoted{who.role} << " has not the profile " << who.profile << " for any kind")
-          .view(),
-      (message_text<384>() << "The owner of ql3 gives it: SELECT ql3.ql3_grant(" << who.argument << ", '" << who.profile
-                           << "').")
-          .view());
+  throw error(sqlstate::insufficient_privilege,
+              (message_text<384>() << "role " << quoted{who.role} << " does not have the profile " << who.profile
+                                   << " for any kind")
+                  .view(),
+              (message_text<384>() << "The extension's owner can grant it: SELECT ql3.ql3_grant(" << who.argument
+                                   << ", '" << who.profile << "').")
+                  .view());
 }
 
 namespace {

@@ -97,13 +97,13 @@ void say_why(ErrorData* raised) {
     reword(raised,
            psprintf("terminating connection: its transaction was still open %s after %s()",
                     elapsed_text(present->end - present->since).c_str(), present->function),
-           "Commit right after the call, and do what takes longer outside its transaction. "
-           "ql3.claim_transaction_timeout sets the limit.");
+           "Commit right after the call, and do slow work outside the transaction. ql3.claim_transaction_timeout sets "
+           "the limit.");
   else if (is_ours && fired == has_only_idled)
     reword(raised,
-           psprintf("terminating connection: its transaction idled for %s after an operator's act of ql3",
+           psprintf("terminating connection: its transaction idled for %s after a ql3 operator action",
                     elapsed_text(idle_factor * present->look_every).c_str()),
-           "Commit or roll back at once: every other operator waits for it.");
+           "Commit or roll back immediately, because the transaction blocks other operators.");
   if (next_emit_log != nullptr) next_emit_log(raised);
 }
 
@@ -143,7 +143,7 @@ void on_transaction_event(XactEvent event, void*) {
     case XACT_EVENT_PRE_PREPARE:
       if (present != nullptr)
         ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("cannot PREPARE a transaction that called ql3"),
-                        errhint("Commit it: a claim is short and counts from its own commit.")));
+                        errhint("Use a plain COMMIT.")));
       break;
     case XACT_EVENT_PRE_COMMIT:
       // From here on the transaction waits only for the disk and the standbys. A timer that has fired ends it before
@@ -232,7 +232,7 @@ void leave_call() noexcept {
 
 void define_transaction_settings() {
   DefineCustomIntVariable("ql3.claim_transaction_timeout",
-                          "Bounds the rest of a transaction that holds something of ql3; 0 turns it off.",
+                          "Sets the maximum time that a transaction may hold a ql3 lock; 0 turns it off.",
                           "A safeguard against a forgotten transaction, not a fence.", &claim_transaction_timeout_ms,
                           5000, 0, INT_MAX, PGC_SUSET, GUC_UNIT_MS, nullptr, nullptr, nullptr);
   next_emit_log = emit_log_hook;

@@ -43,8 +43,7 @@ void require_same_version() {
       (message_text<256>() << "the library of ql3 is version " << library << ", its SQL in this database is version "
                            << (sql.empty() ? std::string_view("none") : sql))
           .view(),
-      "ALTER EXTENSION ql3 UPDATE brings the SQL to the version of the installed package; where the library is "
-      "the older one, install that package and connect anew.")
+      "Run ALTER EXTENSION ql3 UPDATE. If the library is the older version, install the newer package and reconnect.")
       .named("other_version");
 }
 

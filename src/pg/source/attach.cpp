@@ -91,15 +91,16 @@ void check_relation(Oid relation, const named_object& named) {
   bool const readable = relkind == RELKIND_RELATION || relkind == RELKIND_VIEW || relkind == RELKIND_MATVIEW ||
                         relkind == RELKIND_FOREIGN_TABLE || relkind == RELKIND_PARTITIONED_TABLE;
   if (!readable)
-    throw error("42809", (message_text<256>() << named.schema << "." << named.name << " is no table or view").view());
+    throw error("42809",
+                (message_text<256>() << named.schema << "." << named.name << " is not a table or view").view());
   if (call([&] { return get_rel_persistence(relation); }) == RELPERSISTENCE_TEMP)
     throw error("42809", (message_text<256>() << named.schema << "." << named.name << " is temporary").view(),
-                "A source is read by every session.");
+                "A source must be visible to every session.");
   // Asked as the caller: this function is SECURITY INVOKER for it.
   if (!call([&] { return compat::owns_relation(relation, GetUserId()); }))
     throw error(sqlstate::insufficient_privilege,
                 (message_text<256>() << "must be owner of relation " << named.schema << "." << named.name).view(),
-                "The source is read with the rights of its owner, so only its owner may attach it.");
+                "A source is read with its owner's privileges, so only its owner may attach it.");
 }
 
 void check_order(Oid relation, const named_object& named) {
@@ -108,11 +109,11 @@ void check_order(Oid relation, const named_object& named) {
   if (origin.access == column_access::not_plain)
     throw error(
         sqlstate::not_in_prerequisite_state,
-        (message_text<256>() << "lost_at of " << named.schema << "." << named.name << " is no plain column").view(),
-        "Hand through an indexed column, or an expression that an index begins with; or attach with allow_slow => "
-        "true: every claim then reads the whole relation.");
+        (message_text<256>() << "lost_at of " << named.schema << "." << named.name << " is not a plain column").view(),
+        "Expose a column or expression that is the first key of an index. Alternatively, attach with allow_slow => "
+        "true; every claim then reads the whole relation.");
   named_object const table = name_of_relation(origin.table);
-  if (table.name == nullptr) throw error(sqlstate::undefined_object, "the table behind the relation does not exist");
+  if (table.name == nullptr) throw error(sqlstate::undefined_object, "the relation's underlying table does not exist");
   const char* const command = call([&] {
     char* column = get_attname(origin.table, origin.column, false);
     return const_cast<const char*>(psprintf("CREATE INDEX ON %s (%s, ...); or attach with allow_slow => true.",
@@ -120,7 +121,9 @@ void check_order(Oid relation, const named_object& named) {
                                             quote_identifier(column)));
   });
   throw error(sqlstate::not_in_prerequisite_state,
-              (message_text<256>() << "lost_at of " << named.schema << "." << named.name << " leads no index").view(),
+              (message_text<256>() << "lost_at of " << named.schema << "." << named.name
+                                   << " is not the first column of any index")
+                  .view(),
               command);
 }
 
@@ -152,7 +155,7 @@ std::string_view attached_json(const named_object& named, const std::optional<st
 [[noreturn]] void refuse_attached(std::string_view kind) {
   throw error(sqlstate::duplicate_object,
               (message_text<256>() << "kind " << quoted{kind} << " is attached to another relation").view(),
-              "ql3.ql3_detach_source(kind) ends the present source first.");
+              "Detach the current source first with ql3.ql3_detach_source(kind).");
 }
 
 struct attach_request {
@@ -229,8 +232,8 @@ Datum attach_source(FunctionCallInfo fcinfo) {
   const named_object& named = request.relation;
   if (!creating_extension && is_as_strong_as_superuser(named.owner))
     warn("01000", superusers_only(request.kind, named.schema, named.name, named.owner).view(),
-         "Fine for trying ql3. Before a supervisor has its own login, give view and transition to the tables' owner "
-         "(ALTER … OWNER TO), then attach again.");
+         "To use a supervisor that is not a superuser, transfer the view and transition to the tables' owner (ALTER "
+         "... OWNER TO), then attach again.");
 
   in_session([&] {
     require_kind(operators, request.kind);

@@ -96,7 +96,7 @@ QL3_AFTER_PARSE(compare_relation) {
   if (OidIsValid(expected_relation) && state->p_sourcetext != nullptr &&
       strncmp(state->p_sourcetext, on_source, sizeof on_source - 1) == 0 &&
       !reads_only(query->rtable, expected_relation))
-    ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("the relation was replaced just now")));
+    ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("the relation was replaced concurrently")));
   if (next_after_parse != nullptr) QL3_RUN_AFTER_PARSE(next_after_parse);
 }
 

@@ -23,12 +23,11 @@ constexpr char source_lock_timeout[] = "250ms";
 int source_timeout_ms = 2000;  // 0 = no limit
 
 [[noreturn]] void refuse_twice(std::string_view id) {
-  throw error("21000", (message_text<256>() << "it lists the id " << quoted{id} << " twice").view());
+  throw error("21000", (message_text<256>() << "the source lists the id " << quoted{id} << " twice").view());
 }
 
 [[noreturn]] void refuse_other_order() {
-  throw error(sqlstate::collation_mismatch,
-              "the other server sorts texts differently, so that ids would be passed over");
+  throw error(sqlstate::collation_mismatch, "the remote server sorts text differently, so ids would be skipped");
 }
 
 // Why a row cannot be a target, or nothing.
@@ -113,7 +112,7 @@ const blindness* why_left_alone(const source& from) noexcept {
 
 void leave_alone(const source& from, const blindness& why) {
   message_text<sizeof why.message> text;
-  text << std::string_view(why.message) << "; this session asks again after 10 s";
+  text << std::string_view(why.message) << "; this session retries after 10 s";
   costly[costly_next] = {from.generation, later(clock_now(), left_alone_for), blind(why.sqlstate, text.view())};
   costly_next = (costly_next + 1) % static_cast<int>(std::size(costly));
 }
@@ -169,7 +168,7 @@ bool source_reader::as_owner(Body&& body) {
       // With the lock nobody can replace the relation or change its owner; it may have happened just before.
       resolved_source now{};
       if (resolve(from_, now) || now.relation != found.relation || now.owner != found.owner)
-        throw error("42P01", "the relation was replaced just now");
+        throw error("42P01", "the relation was replaced concurrently");
       source_plans& plans = plans_of(from_, found);
       is_far_ = plans.is_far;
       if (is_far_) {
@@ -208,10 +207,9 @@ source_reader::advice source_reader::on_row_security() const {
     const char* const owner = quote_identifier(from_.owner.data());
     bool const is_own = compat::owns_relation(policy_of_, get_role_oid(from_.owner.data(), true));
     const char* const what =
-        psprintf("row security of %s hides rows from role %s, and what is hidden is never judged", table, owner);
-    const char* const remedy =
-        is_own ? psprintf("ALTER TABLE %s NO FORCE ROW LEVEL SECURITY;", table)
-               : psprintf("ALTER ROLE %s BYPASSRLS; -- what shall not be judged, the view leaves out", owner);
+        psprintf("row security of %s hides rows from role %s, so those jobs are never checked", table, owner);
+    const char* const remedy = is_own ? psprintf("ALTER TABLE %s NO FORCE ROW LEVEL SECURITY;", table)
+                                      : psprintf("ALTER ROLE %s BYPASSRLS; -- use the view to exclude jobs", owner);
     return advice{what, remedy};
   });
 }
@@ -226,9 +224,9 @@ void source_reader::warn_of_flaw() const {
   if (flaw_ == nullptr) return;
   warn("01000",
        (message_text<512>() << "source of kind " << quoted{from_.kind}
-                            << " has a row that cannot be a target: " << flaw_)
+                            << " has a row that is not a valid job: " << flaw_)
            .view(),
-       "Rows like it are passed over, and count as not listed, until the relation is mended or leaves them out.");
+       "Such rows are skipped and count as not listed. Fix them, or exclude them from the relation.");
 }
 
 bool source_reader::go_on_bare() {
@@ -355,8 +353,8 @@ void source_reader::look_up_one_by_one(wanted_row* wanted, int count, sight seen
 }
 
 void define_source_settings() {
-  DefineCustomIntVariable("ql3.source_timeout", "Bounds one read of a source; 0 turns it off.",
-                          "A source that takes longer is blind for that call; the other kinds are not affected.",
+  DefineCustomIntVariable("ql3.source_timeout", "Sets the maximum time for one read of a source; 0 turns it off.",
+                          "A slower source is unreadable for that call. The other kinds are not affected.",
                           &source_timeout_ms, 2000, 0, INT_MAX, PGC_SUSET, GUC_UNIT_MS, nullptr, nullptr, nullptr);
 }
 

@@ -126,7 +126,7 @@ std::optional<blindness> refuse_code(const source& from, Oid owner, Oid catalog,
   if (lends_too_much)
     return blind(sqlstate::insufficient_privilege, superusers_only(from.kind, from.schema, from.name, owner).view());
   return blind(sqlstate::not_in_prerequisite_state,
-               "this session has temporary objects, which could stand in for the owner's: DISCARD TEMP first");
+               "this session has temporary objects, which could shadow the owner's: DISCARD TEMP first");
 }
 
 void watch_rights() {

@@ -47,7 +47,7 @@ source read_source(const rows& found, int at) {
 [[noreturn]] void refuse_unknown(std::string_view kind) {
   throw error(sqlstate::undefined_object,
               (message_text<256>() << "no source is attached for kind " << quoted{kind}).view(),
-              "ql3.ql3_attach_source(kind, relation) attaches one.");
+              "Attach one with ql3.ql3_attach_source(kind, relation).");
 }
 
 constexpr std::size_t kinds_shown = 5;
@@ -65,8 +65,8 @@ message_text<384> names_of(const per_source<source>& some) {
   throw error(
       sqlstate::not_in_prerequisite_state,
       (message_text<512>() << "all " << paused.size() << " kinds are paused: " << names_of(paused).view()).view(),
-      "ql3.ql3_resume(kind, reason) ends it for one of them, ql3.ql3_resume(NULL, reason) for all. What is "
-      "held can be settled, renewed and given back meanwhile.")
+      "Resume one with ql3.ql3_resume(kind, reason), or all with ql3.ql3_resume(NULL, reason). Active claims can still "
+      "be settled, renewed and released.")
       .named("paused");
 }
 
@@ -76,7 +76,8 @@ std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int 
   if (given.is_null(position)) return std::nullopt;
   bounded<std::string_view> kinds = given.texts(position, "kinds");
   if (kinds.empty())
-    throw error(sqlstate::invalid_parameter, "kinds must not be empty", "Leave it out for every attached kind.");
+    throw error(sqlstate::invalid_parameter, "kinds must not be empty",
+                "Omit the argument to select every attached kind.");
   for (std::size_t at = 0; at < kinds.size(); ++at) {
     check_kind(kinds[at], "kinds");
     for (std::size_t before = 0; before < at; ++before)
@@ -100,7 +101,7 @@ per_source<source> attached_sources() {
                               << " are used at a time: left out from kind " << quoted{found.text(sources_max + 1, 1)}
                               << " on")
              .view(),
-         "Name the kinds, or end some: ql3.ql3_detach_source(kind).");
+         "Specify the kinds, or detach some with ql3.ql3_detach_source(kind).");
   return attached;
 }
 
@@ -117,7 +118,7 @@ per_source<source> sources_of(const std::optional<bounded<std::string_view>>& ki
     // attach must not look like an empty page.
     if (chosen.empty() || (chosen.size() == 1 && chosen[0].kind == dispatch_kind && !mine.only(dispatch_kind)))
       throw error(sqlstate::not_in_prerequisite_state, "no source is attached",
-                  "ql3.ql3_attach_source(kind, relation) attaches one.");
+                  "Attach one with ql3.ql3_attach_source(kind, relation).");
     return chosen;
   }
   for (std::string_view kind : *kinds) {
@@ -144,7 +145,7 @@ std::optional<source> source_of(std::string_view kind) {
 void refuse_paused(const source& which) {
   throw error(sqlstate::not_in_prerequisite_state,
               (message_text<256>() << "kind " << quoted{which.kind} << " is paused").view(),
-              "ql3.ql3_resume(kind, reason) ends it. What is held can be settled, renewed and given back meanwhile.")
+              "Resume it with ql3.ql3_resume(kind, reason). Active claims can still be settled, renewed and released.")
       .named("paused");
 }
 
@@ -157,8 +158,8 @@ per_source<source> unpaused(const per_source<source>& sources, bool all_kinds) {
   if (open.empty() || (alone && !paused.empty())) refuse_all_paused(paused);
   for (const source& each : paused)
     warn(sqlstate::not_in_prerequisite_state,
-         (message_text<256>() << "kind " << quoted{each.kind} << " is paused and left out").view(),
-         "ql3.ql3_resume(kind, reason) ends it.");
+         (message_text<256>() << "kind " << quoted{each.kind} << " is paused and was skipped").view(),
+         "Resume it with ql3.ql3_resume(kind, reason).");
   return open;
 }
 
@@ -221,7 +222,7 @@ std::optional<blindness> resolve(const source& from, resolved_source& to) {
 void warn_blind(const source& which, const blindness& why) {
   warn(why.sqlstate,
        (message_text<512>() << "source of kind " << quoted{which.kind} << " cannot be read: " << why.message).view(),
-       "The other kinds are not affected. ql3.ql3_observe() shows this one as blind until it is mended.");
+       "The other kinds are not affected. ql3.ql3_observe() shows this one as blind until it is fixed.");
 }
 
 }  // namespace ql3::pg

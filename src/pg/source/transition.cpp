@@ -65,13 +65,13 @@ void check_transition(Oid function, Oid relation_owner) {
     throw error(sqlstate::undefined_function,
                 "a transition takes (judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, "
                 "evidence jsonb)",
-                "It changes the row only if id, run_id and lost_at are still those that were judged.");
+                "It must change the row only if id, run_id and lost_at still match its arguments.");
   if (!facts.answers_boolean)
-    throw error(sqlstate::datatype_mismatch, "a transition returns boolean",
-                "true = the row was changed; false or null = stale, judge it anew.");
+    throw error(sqlstate::datatype_mismatch, "a transition must return boolean",
+                "Return true if the row was changed, and false or null if the verdict is stale.");
   if (facts.owner != relation_owner)
     throw error(sqlstate::insufficient_privilege, "the transition must belong to the owner of the relation",
-                "It runs with that owner's rights.");
+                "It runs with that owner's privileges.");
 }
 
 transition::transition(session& in, const source& from, bool comes_first) : in_(in), comes_first_(comes_first) {
@@ -164,7 +164,7 @@ void transition::refuse_deferred() {
 
 void transition::refuse_overdue() {
   throw error(sqlstate::query_canceled, "the transition took longer than ql3.transition_timeout",
-              "Nothing was changed. Does it wait for another server, or do too much?");
+              "Nothing was changed. Check the transition for slow statements and waits for another server.");
 }
 
 // The server refuses to fire a deferred trigger in a security-restricted operation.
@@ -174,9 +174,10 @@ bool transition::met_deferred_constraint(const ErrorData* raised) noexcept {
 }
 
 void define_transition_settings() {
-  DefineCustomIntVariable("ql3.transition_timeout", "Bounds one run of a transition; 0 turns it off.",
-                          "What takes longer is rolled back, and the target is tried again later.",
-                          &transition::timeout_ms, 3000, 0, INT_MAX, PGC_SUSET, GUC_UNIT_MS, nullptr, nullptr, nullptr);
+  DefineCustomIntVariable("ql3.transition_timeout",
+                          "Sets the maximum time for one call of a transition; 0 turns it off.",
+                          "A slower call is rolled back, and the job is retried later.", &transition::timeout_ms, 3000,
+                          0, INT_MAX, PGC_SUSET, GUC_UNIT_MS, nullptr, nullptr, nullptr);
 }
 
 }  // namespace ql3::pg

@@ -64,10 +64,12 @@ void require_columns(Relation table, const own_table::description& what) {
   for (int at = 0; at < what.column_count; ++at)
     if (at >= table->rd_att->natts || TupleDescAttr(table->rd_att, at)->attisdropped ||
         strcmp(NameStr(TupleDescAttr(table->rd_att, at)->attname), what.columns[at]) != 0)
-      ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-                      errmsg("the tables of ql3 are not as installed: \"%s\" has no column \"%s\" in its place",
-                             what.name, what.columns[at]),
-                      errhint("ql3.ql3_ready() names what differs. Dump, DROP and CREATE EXTENSION ql3, restore.")));
+      ereport(
+          ERROR,
+          (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+           errmsg("the tables of ql3 are not as installed: \"%s\" has no column \"%s\" in its place", what.name,
+                  what.columns[at]),
+           errhint("Run ql3.ql3_ready() to list the differences. Undo them, or restore a dump into a new database.")));
 }
 
 namespace {
@@ -111,7 +113,7 @@ Relation open_index_of_ours(const char* name, LOCKMODE lock) {
   Oid const valid = valid_index(name);
   if (!OidIsValid(valid))
     ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE), errmsg("index \"%s\" is not valid", name),
-                    errhint("REINDEX INDEX ql3.%s makes it anew.", name)));
+                    errhint("Rebuild it with REINDEX INDEX ql3.%s.", name)));
   if (valid == found) return index;
   index_close(index, lock);
   return index_open(valid, lock);

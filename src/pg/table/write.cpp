@@ -210,8 +210,8 @@ HeapTuple own_table::by_statement(const char* verb, HeapTuple before, const chan
     if (code < 0) elog(ERROR, "a write of ql3 failed: %s", SPI_result_code_string(code));
     if (SPI_processed != 1)
       ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-                      errmsg("a trigger or rule keeps ql3 from writing \"%s\"", what_->name),
-                      errhint("Drop it: what ql3 answers, it must have written.")));
+                      errmsg("a trigger or rule prevents ql3 from writing \"%s\"", what_->name),
+                      errhint("Drop the trigger or rule.")));
     return row;
   });
 }
@@ -229,9 +229,9 @@ std::int64_t next_identity(Relation table, AttrNumber column) {
 }
 
 void define_table_settings() {
-  DefineCustomBoolVariable("ql3.write_by_statement", "Writes the tables of ql3 by plain statements.",
-                           "Slower. For an incident, to rule out that ql3 writes them itself.", &always_by_statement,
-                           false, PGC_SUSET, 0, nullptr, nullptr, nullptr);
+  DefineCustomBoolVariable("ql3.write_by_statement", "Writes ql3's tables with ordinary SQL statements.",
+                           "This is slower. Use it to rule out direct writes when troubleshooting.",
+                           &always_by_statement, false, PGC_SUSET, 0, nullptr, nullptr, nullptr);
 }
 
 }  // namespace ql3::pg
