@@ -1,6 +1,7 @@
 #include "pg/source/rights.hpp"
 
 #include "pg/server/compat.hpp"
+#include "pg/server/time_zone.hpp"
 #include "pg/session/installation.hpp"
 
 extern "C" {
@@ -70,7 +71,7 @@ void become_source_owner(Oid owner) {
   GetUserIdAndSecContext(&user, &context);
   SetUserIdAndSecContext(owner, context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
   // The row_security of the caller must not change what the owner sees.
-  for (const auto& [name, value] : {std::pair("row_security", "on"), std::pair("TimeZone", "UTC"),
+  for (const auto& [name, value] : {std::pair("row_security", "on"), std::pair("TimeZone", pinned_time_zone()),
                                     std::pair("DateStyle", "ISO, YMD"), std::pair("IntervalStyle", "postgres")})
     (void)set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_LOCAL, true, 0, false);
 }
