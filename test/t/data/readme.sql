@@ -6,4 +6,5 @@ CREATE TABLE river_job (id bigint PRIMARY KEY, state river_job_state NOT NULL DE
 \set host `hostname`
 INSERT INTO river_job (id, state, attempt, max_attempts, attempted_at, attempted_by, kind) VALUES
   (1, 'available', 0, 25, NULL, NULL, 'invoice'),
-  (2, 'running', 1, 25, now(), ARRAY[:'host' || ':1'], 'video');
+  (2, 'running', 1, 25, now(), ARRAY[:'host' || ':1'], 'video'),
+  (3, 'available', 0, 25, NULL, NULL, 'email');
