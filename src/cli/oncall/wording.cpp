@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/output.hpp"
+#include "cli/watch/routing.hpp"
 #include "core/elapsed.hpp"
 
 namespace ql3::cli::oncall {
@@ -66,7 +67,7 @@ std::string command_line(const Suggestion& suggestion, const std::string& dsn) {
   }
   std::string options;
   for (const std::string& word : suggestion.options) options += " " + quoted_for_shell(word);
-  if (options != " --help") options += suggested_dsn_option(dsn);
+  if (options != " --help") options += suggested_dsn_option(watch::typed_dsn(dsn));
   return printable_command("ql3 " + suggestion.subcommand +
                            (looks_like_option ? options + " --" + operands : operands + options));
 }
