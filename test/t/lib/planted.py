@@ -138,7 +138,7 @@ def in_time_given_back(walk):
 def in_time_renewed(walk):
     _, change, old = walk.find(CONTROLS, lambda new, old: new["state"] == old.get("state") == "claimed"
                                and new["version"] == old["version"] and new["expires_at"] > old["expires_at"])
-    change.row["expires_at"] = shifted(old["expires_at"], 60)
+    change.row["expires_at"] = shifted(old["expires_at"], 600)  # beyond the longest lease
 
 
 def judged_once(walk):
