@@ -28,15 +28,20 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   Parameter max_rows;
   if (filter.limit && !filter.host) max_rows = std::to_string(filter.offset + *filter.limit);
   std::size_t to_skip = filter.host ? filter.offset : 0;
+  const std::string host = normalized_host(filter.host.value_or(""));
+  Parameter search = filter.search;
+  // Every spelling of a host name has its first label, which lets the server drop most jobs.
+  if (!search && !host.empty() && !is_ip_address(host)) {
+    search = host.substr(0, host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-"));
+  }
   const std::vector<Row> rows = fetch(
       connection,
       fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force"
                   " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer)"
                   " OFFSET $6::bigint",
                   age_of("checked_at"), age_of("lost_at")),
-      {filter.kind, filter.id, filter.state, filter.search, max_rows,
+      {filter.kind, filter.id, filter.state, search, max_rows,
        std::to_string(filter.offset - to_skip)});
-  const std::string host = normalized_host(filter.host.value_or(""));
   std::map<std::string, WorkerLabel> workers;
   std::vector<Job> jobs;
   for (const Row& row : rows) {

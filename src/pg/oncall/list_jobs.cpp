@@ -36,7 +36,11 @@ struct job_filter {
 
   bool accepts(const listed_job& job, const job_status& status) const {
     if (state_name && *state_name != name_of(status.shown)) return false;
-    auto const matches = [&](std::string_view text) { return text.find(*search) != std::string_view::npos; };
+    auto const matches = [&](std::string_view text) {
+      auto const lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+      auto const same_letter = [&](char a, char b) { return lower(a) == lower(b); };
+      return std::search(text.begin(), text.end(), search->begin(), search->end(), same_letter) != text.end();
+    };
     return !search || matches(job.row.id) || matches(job.worker) || matches(status.reason);
   }
 };

@@ -23,7 +23,7 @@ class Incident(Fleet):
                    ql3.ql3_grant('team', 'observer', '{job}'), ql3.ql3_grant('team', 'operator', '{job}')""")
         self.healthy = self.worker(300)
         self.add_tasks("worker-7:4100", 2)
-        self.add_tasks("worker-7:4200", 2)
+        self.add_tasks("Worker-7:4200", 2)
         self.worker(1)
         self.ask("SELECT ql3.ql3_park('task', %s, 0, 'waiting for the storage migration')", PARKED)
         self.attempt = self.dispatch("order-1842", "payment")
