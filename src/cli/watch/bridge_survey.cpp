@@ -106,7 +106,8 @@ std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Prese
   // A frozen watcher sends no heartbeat, but keeps its session, which is named after it.
   const Result rows = heartbeats_->call(
       fmt::format(R"(
-      INSERT INTO {0} VALUES ('{1}', {2}, {3}) ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
+      INSERT INTO {0} VALUES ('{1}', {2}, {3})
+          ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
       DELETE FROM {0} WHERE ctid = ANY (ARRAY(
         SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED));
       SELECT DISTINCT place FROM {0}

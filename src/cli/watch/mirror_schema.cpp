@@ -77,7 +77,8 @@ DECLARE
   job record;
 BEGIN
   -- Only the primary key may be used: thousands of jobs can have the same lost_at.
-  UPDATE ql3_watch.jobs SET verdict = $5, evidence = $6, decided_at = clock_timestamp(), sent = false
+  UPDATE ql3_watch.jobs
+     SET verdict = $5, evidence = $6, decided_at = clock_timestamp(), sent = false
    WHERE kind = $1 AND id = $2 AND (run_id = $3 AND lost_at = $4 AND verdict IS NULL) IS TRUE
   RETURNING error, failed_at INTO job;
   -- This puts the error of the real transition into the job's history.
@@ -140,7 +141,8 @@ BEGIN
        WHERE kind = job_kind AND id = job_id;
     END IF;
     IF by_operator AND outcome <> 'applied' THEN
-      UPDATE ql3_watch.requests SET result = format('job %s: %s', job_id, coalesce(problem, outcome))
+      UPDATE ql3_watch.requests
+         SET result = format('job %s: %s', job_id, coalesce(problem, outcome))
        WHERE kind = job_kind AND coalesce(id, job_id) = job_id AND result IS NULL;
     END IF;
     RETURN NEXT;
@@ -243,7 +245,8 @@ BEGIN
   FOR hold IN
     SELECT key AS id, value ->> 'reason' AS reason, (value ->> 'token')::uuid AS token
       FROM jsonb_each(shared)
-     WHERE (value ->> 'token')::uuid NOT IN (SELECT token FROM ql3_watch.holds WHERE kind = job_kind)
+     WHERE (value ->> 'token')::uuid
+           NOT IN (SELECT token FROM ql3_watch.holds WHERE kind = job_kind)
      LIMIT 200
   LOOP
     IF hold.id = '' THEN
