@@ -12,7 +12,8 @@ CREATE SCHEMA managed AUTHORIZATION managed;
 CREATE SERVER managed FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host :'host', port :'port', dbname :'dbname',
   use_remote_estimate 'true', fetch_size '10000',
   connect_timeout '2', tcp_user_timeout '2000', keepalives_idle '1', keepalives_interval '1', keepalives_count '2',
-  options '-c lock_timeout=100ms -c statement_timeout=5s -c idle_in_transaction_session_timeout=10s');
+  -- With row_security off, a policy that could hide jobs is an error. Remove it if a policy shows all rows to the role ql3.
+  options '-c row_security=off -c lock_timeout=100ms -c statement_timeout=5s -c idle_in_transaction_session_timeout=10s');
 GRANT USAGE ON FOREIGN SERVER managed TO managed;
 CREATE USER MAPPING FOR managed SERVER managed OPTIONS (user 'ql3', password :'password');
 
@@ -52,6 +53,9 @@ BEGIN
   IF judged = '{}' THEN RETURN ids; END IF;
   UPDATE managed.jobs SET status = 'queued' WHERE id = ANY (ids) AND status = 'running'
      AND attempt = attempts[array_position(ids, id)] AND lease_expires_at = times[array_position(ids, id)];
+  PERFORM FROM managed.jobs WHERE id = ANY (ids) AND status = 'running'
+     AND attempt = attempts[array_position(ids, id)] AND lease_expires_at = times[array_position(ids, id)];
+  IF FOUND THEN RAISE 'a trigger, rule or policy skipped the update'; END IF;
   RETURN ids;
 EXCEPTION WHEN OTHERS THEN
   IF left(SQLSTATE, 2) IN ('08', '25', '57', 'HV') THEN RAISE; END IF;  -- the server, not a job
@@ -64,12 +68,14 @@ END $$;
 CREATE PROCEDURE managed.pull() LANGUAGE plpgsql AS $$
 DECLARE
   begun timestamptz; done bigint[]; page managed.copies[]; last managed.copies;
+  judged managed.copies[]; failed bigint[] := '{}';
   since_at timestamptz := '-infinity'; since_id bigint := 0;
 BEGIN
   LOOP
     begun := clock_timestamp();
-    done := managed.put_back(ARRAY(
-      SELECT c FROM managed.copies AS c WHERE verdict IS NOT NULL ORDER BY random() LIMIT 1000));
+    judged := ARRAY(SELECT c FROM managed.copies AS c WHERE verdict IS NOT NULL AND id <> ALL (failed) ORDER BY random() LIMIT 1000);
+    done := managed.put_back(judged);
+    failed := failed || ARRAY(SELECT id FROM unnest(judged) WHERE id <> ALL (done));
     page := ARRAY(SELECT ROW(id, attempt, status, pid, lease_expires_at, NULL)::managed.copies FROM (
       SELECT * FROM managed.jobs WHERE status = 'running' AND lease_expires_at <= begun AND lease_expires_at >= since_at
          AND (lease_expires_at > since_at OR id > since_id) ORDER BY lease_expires_at, id LIMIT 10000) AS j);
@@ -88,6 +94,10 @@ BEGIN
     EXIT WHEN done = '{}' AND last IS NULL;
     since_at := coalesce(last.lost_at, since_at); since_id := coalesce(last.id, since_id);
   END LOOP;
+  IF failed <> '{}' THEN
+    RAISE 'could not requeue % jobs, including %', cardinality(failed), failed[:10]
+      USING HINT = 'The warnings give the reasons. The next pull tries again.';
+  END IF;
 END $$;
 
 RESET ROLE;
