@@ -33,8 +33,8 @@ namespace ql3::cli {
 namespace {
 
 constexpr char supervise_codes[] =
-    "Exit codes: 0 success; 1 jobs remain; 2 usage error; 3 database not ready, or every kind is "
-    "paused; 4 database unreachable or read-only.\n"
+    "Exit codes: 0 success; 1 jobs remain; 2 usage error; 3 database not ready, or every kind it "
+    "asks for is paused; 4 database unreachable or read-only.\n"
     "Example: ql3 supervise --probe river=process:";
 
 // Prints the passes of all cells, a whole line at a time. Text leaves out an idle pass that is

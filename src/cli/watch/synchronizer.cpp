@@ -142,7 +142,11 @@ void Synchronizer::pull(const Source& source) {
       WITH noted AS (
         INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4) ON CONFLICT (kind)
         DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $4)
-      SELECT ql3_watch.store($1, $2, $3))",
+      SELECT ql3_watch.store($1, $2, ARRAY(
+        -- A worker that was alive when the pull began may have died, and its jobs been claimed.
+        SELECT pg_catalog.unnest($3::bigint[])
+        EXCEPT SELECT hash FROM ql3_watch.jobs
+                WHERE kind = $1 AND id = ANY (ARRAY(SELECT id FROM ql3.claims WHERE kind = $1)))))",
           {source.kind, there.optional_text(0, 0), there.optional_text(0, 1),
            there.optional_text(0, 2)});
 }
