@@ -33,6 +33,7 @@ int serve_web(const WebOptions& options) {
   std::fflush(stdout);
 
   std::mutex mutex;
+  // cppcheck-suppress localMutex ; wait() requires a lock, but there is no shared state
   std::unique_lock lock(mutex);
   std::condition_variable_any().wait(lock, signals.shutdown().drain, [] { return false; });
   return done;

@@ -59,6 +59,7 @@ Pipe pipe_that_kills(pid_t group) {
 
 WorkerTree::WorkerTree(const Launch& launch, const Inherited& inherited)
     : outer_group_(inherited.process_group) {
+  // cppcheck-suppress useInitializationList ; all other members must exist before the fork
   command_ = checked(fork(), "fork");
   if (command_ == 0) become_worker(launch, inherited, gate_);
   checked(setpgid(command_, command_), "setpgid");

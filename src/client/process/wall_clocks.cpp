@@ -30,9 +30,10 @@ void WallClocks::observe(Source source, UnixTime wall, Uptime uptime,
 }
 
 UnixTime WallClocks::earliest(Uptime uptime, UnixTime stamp) const {
-  using namespace std::chrono_literals;
+  constexpr std::chrono::microseconds second = std::chrono::seconds(1);
+  constexpr std::chrono::microseconds millisecond = std::chrono::milliseconds(1);
   // A stamp without a fraction was probably truncated to seconds; others at most to milliseconds.
-  const std::chrono::microseconds precision = stamp % 1s == 0s ? 1s : 1ms;
+  const std::chrono::microseconds precision = (stamp % second).count() == 0 ? second : millisecond;
   std::optional<UnixTime> result;
   for (const Setting& setting : settings_) {
     const Uptime stamped = stamp - setting.offset;
