@@ -1,5 +1,5 @@
 // The installation as the catalog has it, in a normal form of our own: the same text on every supported major,
-// whatever was tuned, whoever owns the extension. docs/supervise.md says what it holds and what it leaves out.
+// whatever was tuned, whoever owns the extension.
 #pragma once
 
 #include "pg/server/statement.hpp"
