@@ -149,7 +149,8 @@ void print_status_text(const Seen& seen, const oncall::Overview& overview, const
   if (seen.views) {
     print_sections(*seen.views, dsn);
   } else {
-    fmt::print("the views are not shown: that takes the profile observer or operator\n");
+    fmt::print(
+        "dispatches and halts are not checked: that requires the observer or operator profile\n");
   }
 }
 

@@ -142,8 +142,7 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   if (database.json) return;
   fmt::print("\n{}\n{}", describe_death_policy(queue.settings), application_notes(queue));
   if (request.install_only) return;
-  fmt::print("\nThen restart the workers, and: ql3 supervise --probe {}=process:\n",
-             queue.settings.kind == preset.kind ? preset.name : queue.settings.kind);
+  fmt::print("\nThen restart the workers, and run: ql3 supervise\n");
 }
 
 }  // namespace ql3::cli::presets
