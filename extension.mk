@@ -37,6 +37,8 @@ include $(PGXS)
 # PGXS names the compilers that built the server, which may not exist on this machine.
 ifeq ($(shell command -v $(firstword $(CC))),)
 CC = cc
+# It only links, and may not know the other compiler's warning options.
+override CFLAGS := $(filter-out -W%,$(CFLAGS))
 endif
 ifeq ($(shell command -v $(firstword $(CXX))),)
 CXX = c++
