@@ -82,7 +82,9 @@ std::optional<listed_job> read_listed_job(source_reader& reader, std::string_vie
   reader.look_up_bare(&wanted, 1);
   require_readable(reader);
   if (!wanted.listed) return std::nullopt;
-  for (listed_job job : read_job_range(reader, job_range::at_position, {wanted.now.lost_at, id})) {
+  survey_position const position{wanted.now.lost_at, id};
+  auto const jobs = read_job_range(reader, job_range::at_position, position);
+  for (listed_job job : jobs) {
     job.row.created_at = wanted.now.created_at;
     if (job.row.id == id) return job;
   }
