@@ -142,7 +142,8 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   if (database.json) return;
   fmt::print("\n{}\n{}", describe_death_policy(queue.settings), application_notes(queue));
   if (request.install_only) return;
-  fmt::print("\nThen restart the workers, and run: ql3 supervise\n");
+  fmt::print("\nOther commands refer to this queue as the kind \"{}\".\n", queue.settings.kind);
+  fmt::print("Restart the workers, and then run: ql3 supervise\n");
 }
 
 }  // namespace ql3::cli::presets
