@@ -80,13 +80,13 @@ class Server:
         try:
             session = Session(self.address, self.maintenance)
         except psycopg2.OperationalError as error:
-            raise Unusable(4, f"the server cannot be reached: {error}".strip()) from None
+            raise Unusable(4, f"could not connect to the server: {error}".strip()) from None
         if not session.value("SELECT rolsuper FROM pg_roles WHERE rolname = current_user"):
             raise Unusable(3, "the role must be a superuser: it creates databases and the extension ql3 in them")
         if not session.value("SELECT count(*) FROM pg_available_extensions WHERE name = 'ql3'"):
             raise Unusable(3, "the extension ql3 is not installed on this server")
         if not shutil.which("pgbench"):
-            raise Unusable(3, "there is no pgbench: it comes with the server's package")
+            raise Unusable(3, "pgbench was not found; install the server package")
         return session
 
     def about(self):

@@ -40,10 +40,10 @@ def print_scene(scene):
         print(f"  {what:<58} {wanted:>8} {got:>10}  {between:<22} {met:<8} {sides}")
     for check in scene["checks"]:
         if not check["holds"]:
-            print(f"  DOES NOT HOLD: {check['what']}: {check['detail']}")
+            print(f"  FAILED: {check['what']}: {check['detail']}")
     for note in scene["notes"]:
         print(f"  {note}")
-    print(f"  {sum(check['holds'] for check in scene['checks'])} of {len(scene['checks'])} checks held", flush=True)
+    print(f"  {sum(check['holds'] for check in scene['checks'])} of {len(scene['checks'])} checks passed", flush=True)
 
 
 def commit():

@@ -11,7 +11,7 @@ from explain import claimed
 from figures import Figure
 from population import START, make_known, make_source, pass_known, settle_down
 
-TITLE = "late targets behind held ones: passes until offered, over the documented bound"
+TITLE = "passes until a late job is found, relative to the documented bound"
 
 
 def list_late(db, count, late):
@@ -50,11 +50,11 @@ def run(scene):
             bound = math.ceil((count + late) / max(64, 4 * page)) + 1
             offered, each = passes_until(session, page, wanted, bound + 10)
             most = max(offered.values(), default=bound + 10) if len(offered) == late else bound + 10
-            scene.add(Figure(f"page {page}, {count:,} held: passes of the last one, over {bound:,}", most / bound, "ratio",
-                             ("<=", 1), sides={"bound": bound, "last offered": most,
-                                               "first offered": min(offered.values(), default=most)}))
-            scene.add(Figure(f"page {page}: time of a pass", each, "ms"))
-            scene.check(sorted(offered) == sorted(wanted), f"page {page}: every late target offered, and no held one",
+            scene.add(Figure(f"batches of {page}, {count:,} claimed: passes to find the last job, relative to {bound:,}", most / bound, "ratio",
+                             ("<=", 1), sides={"bound": bound, "last found": most,
+                                               "first found": min(offered.values(), default=most)}))
+            scene.add(Figure(f"batches of {page}: time per pass", each, "ms"))
+            scene.check(sorted(offered) == sorted(wanted), f"batches of {page}: all late jobs were found, and no claimed job was returned",
                         f"offered {sorted(offered)[:12]}")
-            scene.check(most <= bound, f"page {page}: within {bound} passes", most)
-            scene.check(time.monotonic() - started < 290, f"page {page}: over before the leases of the held ones")
+            scene.check(most <= bound, f"batches of {page}: within {bound} passes", most)
+            scene.check(time.monotonic() - started < 290, f"batches of {page}: finished before the claims expired")

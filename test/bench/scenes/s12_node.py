@@ -14,7 +14,7 @@ import strain
 from figures import median, ratio, several
 from population import settle_down
 
-TITLE = "a dead node's jobs put back by ql3 supervise, with a probe in Python"
+TITLE = "requeueing a dead node's jobs with a Python probe"
 PROGRAM = os.environ.get("QL3_BIN") or os.path.normpath(os.path.join(os.path.dirname(__file__), "../../../build/bin/ql3"))
 # Of a process that can't be there: no system gives so large a number.
 GONE = 4194305
@@ -89,7 +89,7 @@ class Run:
         self.server = None if server is None else server_time(db) - server
         self.jobs = jobs
         left = db.admin.value("SELECT count(*) FROM job WHERE status <> 'queued'")
-        scene.check(left == 0 and not said, f"all {jobs:,} were put back by {replicas}", (left, said[-500:]))
+        scene.check(left == 0 and not said, f"all {jobs:,} were requeued by {replicas}", (left, said[-500:]))
 
     @property
     def each(self):
@@ -102,7 +102,7 @@ def processor(what, runs):
     client, server = ([1e6 * (used or 0) / run.jobs for run in runs for used in [part(run)]]
                       for part in (lambda run: run.client, lambda run: run.server))
     figure = several(what, [sum(both) for both in zip(client, server)], "us")
-    figure.sides = {"program and probe": median(client), "server": median(server)}
+    figure.sides = {"supervisor and probe": median(client), "server": median(server)}
     return figure
 
 
@@ -120,14 +120,14 @@ def run(scene):
         for _ in range(scene.rounds):
             pages.append(Run(scene, db, paths["page"], jobs))
             ones.append(Run(scene, db, paths["one"], few))
-        scene.add(several(f"{jobs:,} lost jobs, a probe that stays", [run.seconds for run in pages], "s", ("<=", 3)))
-        scene.add(ratio("a probe started for each job, over it: time for a job", [run.each for run in ones],
-                        [run.each for run in pages], None, ("each ms", "stays ms")))
-        scene.add(processor("a probe that stays: processor time for a job", pages))
-        scene.add(processor("a probe started for each job: processor time for a job", ones))
+        scene.add(several(f"{jobs:,} lost jobs, batch probe", [run.seconds for run in pages], "s", ("<=", 3)))
+        scene.add(ratio("time per job, per-job probe relative to batch probe", [run.each for run in ones],
+                        [run.each for run in pages], None, ("per-job (ms)", "batch (ms)")))
+        scene.add(processor("batch probe: CPU time per job", pages))
+        scene.add(processor("per-job probe: CPU time per job", ones))
         for replicas in (2, 4):
             more, alone = [], []
             for _ in range(scene.rounds):
                 more.append(Run(scene, db, paths["page"], jobs, replicas).seconds)
                 alone.append(Run(scene, db, paths["page"], jobs).seconds)
-            scene.add(ratio(f"{replicas} replicas over one: time", more, alone, ("<=", 1), (f"{replicas} replicas", "1 replica")))
+            scene.add(ratio(f"{replicas} supervisors relative to one: time", more, alone, ("<=", 1), (f"{replicas} supervisors", "1 supervisor")))

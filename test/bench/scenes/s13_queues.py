@@ -63,5 +63,5 @@ def run(scene):
             again, own, twice = zip(*(each.result() for each in those))
             name = f"{queue}, killed {'at the start' if how == 'start' else 'in the middle'}"
             scene.add(several(f"{name}: until all run again", again, "s"))
-            scene.add(several(f"{name}: of that until requeued", own, "s", ("<=", 2)))
-            scene.check(not any(twice), f"{name}: no living job was started twice", twice)
+            scene.add(several(f"{name}: until all are requeued", own, "s", ("<=", 2)))
+            scene.check(not any(twice), f"{name}: no live job was started twice", twice)

@@ -11,7 +11,7 @@ from explain import CLAIM
 from figures import ratio
 from population import make_known, make_source, settle_down
 
-TITLE = "claim 128 + settle_page 128 over two bare UPDATEs of 128 rows"
+TITLE = "claiming and settling 128 jobs, relative to two bare UPDATEs"
 PAGE = 128
 
 PAGE_OF = "kind = 'job' AND id = ANY ((SELECT ids FROM bench.pages WHERE page = :n)::text[])"
@@ -81,14 +81,14 @@ def run(scene):
             load = pgbench.run(db, pgbench.cycle("job", delay="0"), **length, page=PAGE)
             done = db.admin.value("SELECT count(*) FROM ql3.judgements") - before
             ours.append(load.rate * PAGE)
-            scene.check(done == load.transactions * PAGE, "as many judgements as targets in the pages",
+            scene.check(done == load.transactions * PAGE, "every claimed job has a history row",
                         f"{done} of {load.transactions * PAGE}")
             raw.append(pgbench.run(db, text, **length, n=0).rate * PAGE)
             kept.append(pgbench.run(db, keeping, **length, n=0).rate * PAGE)
         changed = db.admin.value("SELECT min(version) FROM bench.controls") if scene.scale == "smoke" else 2
         scene.check(changed > 1, "the bare statements reach every row", changed)
-        scene.check(db.admin.value("SELECT count(*) % 128 = 0 AND count(*) > 0 FROM bench.judgements"), "and write the history")
-        scene.check(pgbench.short_pages(db) == 0, "no short page")
-        scene.check(pgbench.unsettled(db) == 0, "every target settled")
-        scene.add(ratio("items/s over two bare UPDATEs", ours, raw, (">=", 0.6)))
-        scene.add(ratio("items/s over the same and a bare INSERT of the history", ours, kept))
+        scene.check(db.admin.value("SELECT count(*) % 128 = 0 AND count(*) > 0 FROM bench.judgements"), "the bare statements write the history")
+        scene.check(pgbench.short_pages(db) == 0, "every batch was full")
+        scene.check(pgbench.unsettled(db) == 0, "every job was settled")
+        scene.add(ratio("throughput relative to two bare UPDATEs", ours, raw, (">=", 0.6)))
+        scene.add(ratio("throughput relative to two bare UPDATEs and a history INSERT", ours, kept))

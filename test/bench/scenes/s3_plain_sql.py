@@ -10,7 +10,7 @@ import plain_sql
 from figures import ratio
 from population import make_known, make_source, pass_known, settle_down
 
-TITLE = "items/s over the plain-SQL way, page 16, one client"
+TITLE = "throughput relative to plain SQL, batches of 16, one client"
 PAGE = 16
 
 
@@ -45,8 +45,8 @@ def backlog(scene, label, waiting, claimable, pages, plain_pages, target):
         for _ in range(scene.rounds):
             ours.append(rate(db, pgbench.cycle("job", delay="5 min"), judged, pages))
             plain.append(rate(db, plain_sql.cycle("job", PAGE), settled, plain_pages))
-        scene.check(pgbench.short_pages(db) == 0, f"{label}: no short page", pgbench.short_pages(db))
-        scene.check(pgbench.unsettled(db) == 0, f"{label}: every target settled")
+        scene.check(pgbench.short_pages(db) == 0, f"{label}: every batch was full", pgbench.short_pages(db))
+        scene.check(pgbench.unsettled(db) == 0, f"{label}: every job was settled")
         scene.add(ratio(label, ours, plain, target, ("ql3", "plain SQL")))
 
 
@@ -54,7 +54,7 @@ def run(scene):
     few, many = scene.size(200, 1000, 1000), scene.size(1000, 20_000, 100_000)
     rounds, long = scene.rounds, scene.size(20, 200, 500)
     short = few // PAGE // rounds - 1  # pages of a round, so that a thousand last for all rounds
-    backlog(scene, f"{few:,} waiting in front", few, 40 * PAGE * rounds + 64 * PAGE, 40, 20, (">=", 6))
-    backlog(scene, f"{many:,} waiting in front", many, long * PAGE * rounds + 64 * PAGE, long, scene.size(5, 15, 15), (">=", 60))
+    backlog(scene, f"{few:,} older jobs awaiting a retry", few, 40 * PAGE * rounds + 64 * PAGE, 40, 20, (">=", 6))
+    backlog(scene, f"{many:,} older jobs awaiting a retry", many, long * PAGE * rounds + 64 * PAGE, long, scene.size(5, 15, 15), (">=", 60))
     backlog(scene, f"a burst of {few:,}", 0, few, short, short, None)
     backlog(scene, f"a burst of {many:,}", 0, many, min(long, many // PAGE // rounds - 1), scene.size(5, 40, 40), None)

@@ -9,7 +9,7 @@ from explain import claim, claimed
 from figures import Figure, ratio
 from population import key, make_known, make_source, settle_down
 
-TITLE = "claim(16) behind targets that cannot be claimed, over the same without them"
+TITLE = "claiming 16 jobs behind unclaimable ones, relative to none"
 
 
 def arrange(db, kind, front, claimable):
@@ -48,7 +48,7 @@ def run(scene):
         settle_down(db.admin)
         # No claim handed out the rows in front, so discovery reads past them now, once.
         passes, got = start(db.admin, "behind", first, claimable)
-        scene.add(Figure(f"short passes until discovery stood behind {first - 1:,} known rows", passes, "passes"))
+        scene.add(Figure(f"incomplete batches until the scan passed {first - 1:,} known rows", passes, "passes"))
         start(db.admin, "clear", 1, claimable)
         settle_down(db.admin)
 
@@ -57,7 +57,7 @@ def run(scene):
         for _ in range(scene.size(5, 21, 21)):
             for kind, costs in (("behind", behind), ("clear", clear)):
                 costs.append(claim(session, kind))
-        scene.check(all(cost.rows == 16 for cost in behind + clear), "every page full", [c.rows for c in behind + clear])
+        scene.check(all(cost.rows == 16 for cost in behind + clear), "every batch was full", [c.rows for c in behind + clear])
         names = ("behind", "clear")
         scene.add(ratio("time", [c.milliseconds for c in behind], [c.milliseconds for c in clear], ("<=", 1.25), names))
         scene.add(ratio("buffers", [c.buffers for c in behind], [c.buffers for c in clear], ("<=", 1.25), names))
@@ -68,6 +68,6 @@ def run(scene):
             got.update(page)
         held = {row[0] for row in db.admin.run("SELECT id FROM ql3.run_recovery_controls WHERE kind = 'behind' AND "
                                                "state = 'claimed' AND owner = 'bench'")}
-        scene.check(held == wanted, "every claimable one claimed, and nothing else",
+        scene.check(held == wanted, "exactly the claimable jobs were claimed",
                     f"missing {sorted(wanted - held)[:5]}, extra {sorted(held - wanted)[:5]}")
-        scene.check(got <= wanted, "nothing in front was handed out", sorted(got - wanted)[:5])
+        scene.check(got <= wanted, "no unclaimable job was returned", sorted(got - wanted)[:5])

@@ -1,13 +1,13 @@
 """S5: four replicas over one, and no short page while claimable targets remain.
 
-The same number of pages is worked by one client and by four, in turn: of targets never seen before, then of targets
+The same number of pages is worked by one client and by four, in turn: of new jobs, then of targets
 that are all known and due. More claimable ones are left than any page needs, so every short page is a fault.
 """
 import pgbench
 from figures import ratio
 from population import make_known, make_source, settle_down
 
-TITLE = "4 replicas over 1 on the same work, items/s"
+TITLE = "throughput of four supervisors, relative to one"
 PAGE = 16
 
 
@@ -17,12 +17,12 @@ def compare(scene, db, kind, label, pages):
     for _ in range(scene.rounds):
         for clients, rates in ((4, four), (1, one)):
             rates.append(pgbench.run(db, text, clients=clients, transactions=pages // clients, page=PAGE).rate * PAGE)
-    scene.add(ratio(label, four, one, (">=", 1.6), ("4 replicas", "1 replica")))
-    scene.check(pgbench.short_pages(db) == 0, f"{label}: no short page", db.admin.run("SELECT * FROM bench.short_pages LIMIT 5"))
-    scene.check(pgbench.unsettled(db) == 0, f"{label}: every target settled")
+    scene.add(ratio(label, four, one, (">=", 1.6), ("4 supervisors", "1 supervisor")))
+    scene.check(pgbench.short_pages(db) == 0, f"{label}: every batch was full", db.admin.run("SELECT * FROM bench.short_pages LIMIT 5"))
+    scene.check(pgbench.unsettled(db) == 0, f"{label}: every job was settled")
     twice, judged = db.admin.run("SELECT count(*) - count(DISTINCT id), count(*) FROM ql3.judgements WHERE kind = %s", kind)[0]
-    scene.check(twice == 0, f"{label}: no target handed out twice", twice)
-    scene.check(judged == 2 * scene.rounds * pages * PAGE, f"{label}: every target of every page judged", judged)
+    scene.check(twice == 0, f"{label}: no job was claimed twice", twice)
+    scene.check(judged == 2 * scene.rounds * pages * PAGE, f"{label}: every claimed job has a history row", judged)
 
 
 def run(scene):
@@ -34,5 +34,5 @@ def run(scene):
         make_source(db.admin, "known", count)
         make_known(db.admin, "known", "available", count)
         settle_down(db.admin)
-        compare(scene, db, "unknown", "targets never seen before", pages)
-        compare(scene, db, "known", "targets known before", pages)
+        compare(scene, db, "unknown", "new jobs", pages)
+        compare(scene, db, "known", "previously claimed jobs", pages)

@@ -2,7 +2,7 @@
 
 Two clients claim pages of 16; the user's own UPDATE takes the targets out of the source, and the page is settled as
 resolved in the same transaction. All the time another session holds a snapshot from before, so that no dead row can
-be removed: not from ql3's tables, and not from the user's. The pace of the last interval over the first, then again
+be removed: not from ql3's tables, and not from the user's. The pace of the last interval, relative to the first, then again
 after the snapshot ended and one vacuum. One run, too long to repeat. The same once more without a snapshot: what it loses
 is what tables lose that grow. Beside the pace, what it is made of: processor time for each item, and the disk's time for
 each flush of the log. The plain-SQL way and PgQ, for a shorter time.
@@ -16,7 +16,7 @@ import strain
 from figures import Figure
 from population import list_jobs, make_source, settle_down
 
-TITLE = "an old snapshot held open elsewhere, items/s"
+TITLE = "throughput while another session holds an old snapshot"
 PAGE = 16
 CLIENTS = 2
 LEAVE = "UPDATE {kind} SET status = 'lost' WHERE id = ANY (:ids::text[]);\n"
@@ -51,11 +51,11 @@ def made_of(scene, what, ticks, strains):
     """What the pace was made of, in each interval and after the vacuum."""
     if all(strain.processor for strain in strains):
         spent = [1e6 * strain.processor / tick for tick, strain in zip(ticks, strains)]
-        scene.add(Figure(f"{what}processor time for an item, last over first",
+        scene.add(Figure(f"{what}CPU time per job, at the end relative to the start",
                          spent[-2] / spent[0], "ratio", sides={"first": spent[0], "last": spent[-2], "after": spent[-1]}))
-        scene.note(f"{what}microseconds of processor for an item, the last one after the vacuum: " + " ".join(f"{one:.0f}" for one in spent))
+        scene.note(f"{what}CPU microseconds per job (the last value is after VACUUM): " + " ".join(f"{one:.0f}" for one in spent))
     if all(strain.flush for strain in strains):
-        scene.note(f"{what}milliseconds for a flush of the log, the last one after the vacuum: "
+        scene.note(f"{what}milliseconds per WAL flush (the last value is after VACUUM): "
                    + " ".join(f"{strain.flush:.2f}" for strain in strains))
 
 
@@ -73,21 +73,21 @@ def ours(scene, seconds, interval, held):
         list_jobs(db.admin, "job", more, first + 1)
         settle_down(db.admin)
         ticks, strains = pace(db, text, seconds, interval, held, clients=CLIENTS)
-        scene.add(decline(f"{what}last {interval} s of {seconds} s over the first", ticks, (">=", 0.8) if held else None))
-        scene.note(f"{what}items/s in each interval: " + " ".join(f"{tick:.0f}" for tick in ticks))
+        scene.add(decline(f"{what}last {interval} s of {seconds} s, relative to the first", ticks, (">=", 0.8) if held else None))
+        scene.note(f"{what}jobs per second in each interval: " + " ".join(f"{tick:.0f}" for tick in ticks))
         db.admin.run("VACUUM")
         after, after_strains = pace(db, text, interval, interval, held=False, clients=CLIENTS)
-        scene.add(decline("after it ended and one vacuum, over the first" if held else f"{what}after one vacuum, over the first",
+        scene.add(decline("after the snapshot ends and VACUUM runs, relative to the start" if held else f"{what}after VACUUM, relative to the start",
                           [ticks[0], after[0]], (">=", 0.95) if held else None, "after"))
         made_of(scene, what, ticks + after, strains + after_strains)
         # A page may be short when nothing is left at all.
         waiting = db.admin.value("SELECT count(*) FROM job WHERE status <> 'lost'")
-        scene.check(pgbench.short_pages(db) == 0 or waiting == 0, "no short page while targets wait",
+        scene.check(pgbench.short_pages(db) == 0 or waiting == 0, "every batch was full while jobs waited",
                     (waiting, db.admin.run("SELECT count(*), sum(n) FROM bench.short_pages")))
-        scene.check(pgbench.unsettled(db) == 0, "every target settled")
+        scene.check(pgbench.unsettled(db) == 0, "every job was settled")
         left = db.admin.value("SELECT count(*) FROM job WHERE status = 'lost'")
         judged = db.admin.value("SELECT count(DISTINCT id) FROM ql3.judgements WHERE disposition = 'resolved'")
-        scene.check(left == judged, "as many targets left the source as were judged", (left, judged))
+        scene.check(left == judged, "every settled job left the source", (left, judged))
 
 
 def plain(scene, seconds, interval):
@@ -97,7 +97,7 @@ def plain(scene, seconds, interval):
         settle_down(db.admin)
         ticks, _ = pace(db, plain_sql.cycle("job", PAGE, resolved=True, before=LEAVE.format(kind="job")), seconds, interval,
                         clients=CLIENTS)
-        scene.add(decline(f"plain SQL: last {interval} s of {seconds} s over the first", ticks, None))
+        scene.add(decline(f"plain SQL: last {interval} s of {seconds} s, relative to the first", ticks, None))
 
 
 def queue(scene):
@@ -111,7 +111,7 @@ def queue(scene):
         settle_down(db.admin)
         with snapshot(db):
             rates = [pgbench.run(db, pgq.CONSUME, transactions=batches // 5, page=PAGE).rate * PAGE for _ in range(4)]
-        scene.add(decline(f"PgQ, one consumer: last of four runs of {batches // 5} batches over the first", rates, None))
+        scene.add(decline(f"PgQ, one consumer: last of four runs of {batches // 5} batches, relative to the first", rates, None))
 
 
 def run(scene):

@@ -8,7 +8,7 @@ from explain import cost
 from figures import several
 from population import make_known, make_source, pass_known, settle_down
 
-TITLE = "what a claim writes that finds nothing to claim"
+TITLE = "the cost of a claim that finds no job"
 CLAIM = "SELECT * FROM ql3.ql3_claim('bench', 16, '5 min')"
 WRITTEN = """SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_all_tables"""
 
@@ -25,8 +25,8 @@ def idle(scene, db, label, rounds):
     rows = int(session.value(WRITTEN))
     transaction = session.value("SELECT pg_current_xact_id_if_assigned()::text")
     session.run("COMMIT")
-    wal = several(f"{label}: WAL of a claim", [each.wal for each in costs], "bytes", ("=", 0))
-    written = several(f"{label}: rows of {rounds} claims", [rows], "rows", ("=", 0))
+    wal = several(f"{label}: WAL per claim", [each.wal for each in costs], "bytes", ("=", 0))
+    written = several(f"{label}: rows written by {rounds} claims", [rows], "rows", ("=", 0))
     scene.add(wal)
     scene.add(written)
     scene.add(several(f"{label}: time", [each.milliseconds for each in costs], "ms"))
@@ -39,7 +39,7 @@ def run(scene):
     with scene.database() as db:
         make_source(db.admin, "job", 0)
         settle_down(db.admin)  # reading a page may prune it, which is WAL; not what is asked here
-        idle(scene, db, "nothing listed", rounds)
+        idle(scene, db, "empty source", rounds)
 
     with scene.database("_held") as db:
         make_source(db.admin, "job", 4 * unit)
@@ -53,4 +53,4 @@ def run(scene):
                      "NULL, NULL, 1, NULL, now() + interval '5 min', 1 FROM ql3.run_recovery_controls")
         settle_down(db.admin)
         look = plain_sql.DISCOVER.format(kind="job", claimable=plain_sql.CLAIMABLE, page=16)
-        scene.add(several("the plain way's look at the same: time", [cost(db.admin, look).milliseconds for _ in range(5)], "ms"))
+        scene.add(several("plain SQL on the same source: time", [cost(db.admin, look).milliseconds for _ in range(5)], "ms"))

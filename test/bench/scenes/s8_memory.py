@@ -2,7 +2,7 @@
 
 The server's own count of the session's memory contexts, and the private memory of the process where the server runs
 on this machine. A first claim of one target pays for catalogs and plans; then one claim of 128 is weighed. After that
-the session makes very many claims, of mixed sizes, each committed, and is weighed on the way.
+the session makes many claims, of mixed sizes, each committed, and is weighed on the way.
 """
 import os
 import re
@@ -11,7 +11,7 @@ from explain import claimed
 from figures import Figure, shown
 from population import make_source, settle_down
 
-TITLE = "backend memory: one claim of 128, and very many claims in one session"
+TITLE = "backend memory: one claim of 128, and many claims in one session"
 CONTEXTS = "SELECT sum(total_bytes)::bigint FROM pg_backend_memory_contexts"
 
 
@@ -56,10 +56,10 @@ def run(scene):
         before = scale.weigh()
         size = len(claimed(session, "job", 128))
         after = scale.weigh()
-        scene.check(size == 128, "the page of 128 is full", size)
+        scene.check(size == 128, "the batch of 128 is full", size)
         limit = ("<=", 1024)
-        scene.add(added("first claim of a session, contexts", cold[0], before[0], None))
-        scene.add(added("one claim of 128, contexts", before[0], after[0], limit))
+        scene.add(added("first claim of a session, memory contexts", cold[0], before[0], None))
+        scene.add(added("one claim of 128, memory contexts", before[0], after[0], limit))
         if after[1] is not None:
             scene.add(added("one claim of 128, private memory of the process", before[1], after[1], limit))
 
@@ -70,9 +70,9 @@ def run(scene):
                 weights.append(scale.weigh())
         tenth, last = weights[0], weights[-1]
         flat = ("<=", 64)
-        scene.add(added(f"{claims:,} claims, contexts: from the first tenth to the end", tenth[0], last[0], flat))
+        scene.add(added(f"{claims:,} claims, memory contexts: growth after the first tenth", tenth[0], last[0], flat))
         if last[1] is not None:
-            scene.add(added(f"{claims:,} claims, private memory: the same", tenth[1], last[1], ("<=", 256)))
+            scene.add(added(f"{claims:,} claims, private memory: growth after the first tenth", tenth[1], last[1], ("<=", 256)))
         scene.note("contexts at each tenth, KiB: " + " ".join(shown(each[0] / 1024) for each in weights))
         scene.check(last[0] - tenth[0] <= 64 * 1024, "memory is flat", [each[0] for each in weights])
         scene.check(after[0] - before[0] <= 1024 * 1024, "a claim of 128 adds at most 1 MiB", (before, after))

@@ -7,7 +7,7 @@ import bare
 import pgbench
 from figures import ratio
 
-TITLE = "dispatch claim + permit + settle over bare INSERT + UPDATE + UPDATE"
+TITLE = "dispatch claim + permit + settle, relative to bare INSERT + UPDATE + UPDATE"
 TOKEN = "('00000000-0000-4000-8000-' || lpad((:n::bigint * 100 + :client_id)::text, 12, '0'))::uuid"
 PERMIT = TOKEN.replace("-4000-8000-", "-4000-9000-")
 REQUEST = "'request-' || (:n::bigint * 100 + :client_id)"
@@ -54,11 +54,11 @@ def compare(scene, db, text, clients, target, first):
         start = first + n * 1_000_000
         load = pgbench.run(db, OURS, clients=clients, **length, n=start)
         after = db.admin.value("SELECT count(*) FROM ql3.dispatches WHERE state = 'succeeded' AND permitted_at IS NOT NULL")
-        scene.check(after - before == load.transactions, f"{clients} writers: every attempt permitted and recorded",
+        scene.check(after - before == load.transactions, f"{clients} clients: every attempt permitted and recorded",
                     f"{after - before} of {load.transactions}")
         ours.append(load.rate)
         raw.append(pgbench.run(db, text, clients=clients, **length, n=start).rate)
-    scene.add(ratio(f"dispatches/s, {clients} writer{'s' * (clients > 1)}", ours, raw, target))
+    scene.add(ratio(f"dispatches/s, {clients} client{'s' * (clients > 1)}", ours, raw, target))
 
 
 def run(scene):
