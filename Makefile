@@ -23,7 +23,7 @@ have-server:
 extension: have-server ## build the extension
 	+@$(extension) $(parallel) all
 
-client: ## build libql3 and the program ql3
+client: ## build libql3 and the CLI
 	@test/tools/configure-client build '-DSAN=$(SAN)' -DCMAKE_COMPILE_WARNING_AS_ERROR=$(if $(CI),ON,OFF)
 	@cmake --build build --parallel $(JOBS)
 
@@ -32,11 +32,11 @@ units: client ## build the unit tests
 
 checkers = $(again) -f test/checkers/rules.mk PG_CONFIG='$(PG_CONFIG)' $(parallel)
 
-sanitized: deps-check pgroot ## extension, client and unit tests with Address- and UBSanitizer, client with ThreadSanitizer
+sanitized: deps-check pgroot ## build with ASan and UBSan, and the client also with TSan
 	+@$(checkers) KIND=address sanitized
 	+@$(checkers) KIND=thread sanitized
 
-install: install-extension install-client ## install both (honours DESTDIR and PREFIX)
+install: install-extension install-client ## install the extension and the client (honours DESTDIR and PREFIX)
 
 install-extension: extension
 	+@$(extension) install DESTDIR='$(DESTDIR)'
@@ -52,7 +52,7 @@ uninstall-extension: have-server
 uninstall-client: client
 	@test/tools/uninstall-client build '$(DESTDIR)$(PREFIX)'
 
-deps: ## install what is missing of deps.txt with apt-get (sudo when not root)
+deps: ## install the build dependencies (deps.txt) with apt-get (sudo when not root)
 	@test/tools/install-deps deps.txt
 
 deps-check: deps ## install what `make check` needs: test/deps.txt
@@ -66,14 +66,14 @@ deps-world: deps-lint ## install what all other tests need: test/deps-world.txt,
 	@test/tools/install-node-modules build/node examples/node
 	@test/tools/install-node-modules build/node-containerfile test/package/node
 
-pgroot: client server-copy ## a private copy of the server with our extension in it, under build/pgroot
-server-copy: extension ## the same without the client
+pgroot: client server-copy ## build everything, and install the extension into a copy of the server in build/pgroot
+server-copy: extension ## like pgroot, without the client
 	@test/tools/make-pgroot '$(PG_CONFIG)' build/pgroot
 	+@$(extension) -s $(parallel) install install-torture next DESTDIR=build/pgroot
 
 # Run it after every change of ql3--*.sql, and again after a merge that touched the file. The contract is compiled into
 # the library, which ql3_ready compares with what it finds; `make check-static` fails when it is stale.
-contract: pgroot ## freeze the catalog of ql3*--*.sql in src/pg/catalog.contract and ledger.contract
+contract: pgroot ## record the expected catalog in src/pg/catalog.contract and ledger.contract
 	@test/tools/catalog-contract build
 	@for each in catalog.contract ledger.contract; do \
 		cmp -s "build/$$each" "src/pg/$$each" || cp "build/$$each" "src/pg/$$each"; done
@@ -82,13 +82,13 @@ contract: pgroot ## freeze the catalog of ql3*--*.sql in src/pg/catalog.contract
 errors: ## write docs/errors.md from the sources
 	@test/tools/errors_page >build/errors.md && cp build/errors.md docs/errors.md
 
-pages: pgroot errors ## write into docs/ what the catalog says of functions, and what its commands print
+pages: pgroot errors ## update the function reference and the example output in docs/
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/docs --write
 
-format: deps-lint ## lay the C++ sources out as .clang-format says
+format: deps-lint ## format the C++ sources with clang-format
 	@find src demo examples test -name '*.[ch]pp' -print0 | xargs -0 -n 16 -P $(JOBS) clang-format -i
 
-html: ## the documentation as a static site, in build/html
+html: ## build the documentation as a static site, in build/html
 	@sphinx-build -qEW --keep-going -b html -c docs/html . build/html
 
 # A second make, because the first has read its files before deps made the tools they ask for. Who has not built anything yet
@@ -97,19 +97,19 @@ demo-programs: deps
 	+@if [ -e build/configured ]; then $(again) $(parallel) pgroot; else $(checkers) KIND=unoptimized demo; fi
 
 # Where npm or PyPI can't be reached, install-queues says so.
-demo: demo-programs ## a worker of a real queue is killed; its jobs run again in seconds
+demo: demo-programs ## kill a real queue's worker and recover its jobs
 	@test/tools/install-queues build/queues graphile_worker
 	@if [ -x build/queues/graphile_worker/worker ]; then demo/queue/run; else \
-		echo 'the demo of a real queue needs it; instead, here are sixty processes (make demo-fleet)'; demo/run; fi
+		echo 'the queue demo needs that package; running make demo-fleet instead'; demo/run; fi
 
-demo-picture: demo-programs ## docs/demo.svg, the picture in README, from a run of it
+demo-picture: demo-programs ## regenerate docs/demo.svg from a run of the demo
 	@test/tools/install-queues build/queues graphile_worker
 	@demo/queue/run >build/demo.txt && demo/picture docs/demo.svg <build/demo.txt
 
-demo-fleet: demo-programs ## sixty processes, and supervisors that die and freeze too
+demo-fleet: demo-programs ## run 60 workers and three supervisors, and kill or freeze some of each
 	@demo/run
 
-demo-switchover: demo-programs ## a switchover request that is never sent twice
+demo-switchover: demo-programs ## dispatch a switchover request at most once, despite failures
 	@demo/switchover/run
 
 # Programs that only tests ask, unpacked and not installed: from Debian's packages, and real queues from their own registries.
@@ -118,23 +118,23 @@ tools: deps-world
 	@test/tools/install-queues build/queues
 
 # The two gates have the names they have in PostgreSQL's tree.
-check: deps-check ## what one runs all day: static, unit, regress, isolation, quick
+check: deps-check ## run the quick tests: static, unit, regress, isolation, quick
 	+@$(again) $(parallel) pgroot units
 	@test/run static unit regress isolation quick
 
-check-world: deps-world ## every test layer, as CI does
+check-world: deps-world ## run all tests, as CI does
 	+@$(again) $(parallel) pgroot units tools
 	@test/run static unit regress isolation t lint sanitize
 
 check-static: pgroot ## static checks of sources and exported symbols
 check-lint: deps-lint ## clang, clang-tidy, cppcheck, ruff, mypy, shellcheck and actionlint
-check-unit: deps-check pgroot units ## GoogleTest units
-check-regress: pgroot ## pg_regress topics
+check-unit: deps-check pgroot units ## unit tests
+check-regress: pgroot ## regression tests
 check-isolation: pgroot ## isolation specs
-check-quick: deps-check pgroot ## those executable tests that test/quick names
-check-t: deps-world pgroot tools ## the executable tests of test/t
-check-sanitize: sanitized ## units and regression suite under sanitizers (QL3_STRESS=full: program and isolation too)
-check-valgrind: pgroot ## some regression topics with the server under valgrind (TOPICS="claim settle")
+check-quick: deps-check pgroot ## the integration tests listed in test/quick
+check-t: deps-world pgroot tools ## all integration tests (test/t)
+check-sanitize: sanitized ## unit and regression tests under sanitizers (QL3_STRESS=full adds CLI and isolation tests)
+check-valgrind: pgroot ## some regression tests with the server under valgrind (TOPICS="claim settle")
 check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind: check-%:
 	@test/run $*
 
@@ -144,7 +144,7 @@ check-matrix: deps-check ## the extension on PostgreSQL 13 to 18, and pg_upgrade
 	@test/matrix/majors $(MAJORS)
 
 # Needs root, mmdebstrap, unshare and a mirror of Debian; a gigabyte a root. KEEP=1 keeps the roots for the next run.
-check-debian: ## the same and the unit tests with the servers and compilers of four Debian releases (MAJORS="13 17")
+check-debian: ## extension and unit tests with the servers and compilers of four Debian releases (MAJORS="13 17")
 	@test/matrix/run $(MAJORS)
 
 # The tests create roles and need particular settings, so they get a temporary cluster instead of the running one.
@@ -152,16 +152,16 @@ installcheck: ## regression and isolation tests of the installed extension, in a
 	@test/tools/installed '$(PG_CONFIG)' build/installed
 	@QL3_INSTALLED=build/installed test/run regress isolation
 
-check-installed: ## regression, isolation, documentation and switchover demo on the system's server, extension and program
+check-installed: ## regression, isolation, documentation and switchover demo against the installed extension and CLI
 	@test/tools/installed '$(PG_CONFIG)' build/installed
 	@QL3_INSTALLED=build/installed test/run regress isolation installed
 
 # Needs what check-debian needs, and two gigabytes. KEEP=1 keeps roots and packages.
-check-package: dist ## Debian packages of HEAD on bare roots: build, rebuild, lintian, install, use, upgrade, purge
+check-package: dist ## Debian packages of HEAD in clean chroots: build, rebuild, lintian, install, use, upgrade, purge
 	@test/package/run
 
 version = $(shell sed -nE "s/^default_version *= *'(.*)'/\1/p" ql3.control)
-dist: ## what is committed as an archive for PGXN: build/ql3-VERSION.zip
+dist: ## archive HEAD for PGXN: build/ql3-VERSION.zip
 	@mkdir -p build
 	@TZ=UTC git archive --format=zip -9 --prefix='ql3-$(version)/' -o 'build/ql3-$(version).zip' HEAD
 	@echo 'build/ql3-$(version).zip'
@@ -169,11 +169,11 @@ dist: ## what is committed as an archive for PGXN: build/ql3-VERSION.zip
 bundle: pgroot ## build/ql3-bundle.tar.gz: the CLI and a private server, for hosts without PostgreSQL
 	@test/tools/make-bundle build build/ql3-bundle.tar.gz
 
-release: ## name VERSION everywhere, test it, and say what comes next (VERSION=1.2.3)
+release: ## set the version, test it, and print the remaining steps (VERSION=1.2.3)
 	@test/tools/release '$(VERSION)'
 	+@$(again) $(parallel) pgroot
 	@test/run static regress
-	@printf '%s\n' '' 'All places name $(VERSION). Keep in CHANGELOG.md what a user notices, read "git diff HEAD", and then:' '  make check-world' \
+	@printf '%s\n' '' 'The version is now $(VERSION). Review CHANGELOG.md and "git diff HEAD", and then:' '  make check-world' \
 		'  git add -A && git commit -m "Release $(VERSION)" && git tag -a v$(VERSION) -m "ql3 $(VERSION)"' \
 		'  make dist                       # the archive, for https://manager.pgxn.org' \
 		'  git push --follow-tags'

@@ -50,8 +50,8 @@ def how(fact):
         judgement = concluded(fact)[0]
         return f"{judgement['kind']} {judgement['verdict']} -> {fact['status']}"
     if put_off(fact):
-        return f"running, put off {len(put_off(fact))} times -> {fact['status']}"
-    return f"not judged -> {fact['status']}"
+        return f"running, rechecked {len(put_off(fact))} times -> {fact['status']}"
+    return f"not checked -> {fact['status']}"
 
 
 def by_whom(fact, late):
@@ -84,5 +84,5 @@ def print_verdict(checks, came_to_its_end):
         for offender in offenders[:5]:
             print(f"          {offender}")
     good = came_to_its_end and not any(offenders for _, offenders in checks)
-    print(f"\nverdict: {'everything as promised' if good else 'FAILED'}", flush=True)
+    print(f"\nverdict: {'all checks passed' if good else 'FAILED'}", flush=True)
     return good

@@ -139,7 +139,7 @@ class Stage:
         end = time.monotonic() + seconds
         while not condition():
             if time.monotonic() > end:
-                raise Failure(f"waited {seconds} s for this and it did not come: {what}")
+                raise Failure(f"waited {seconds} s without reaching this condition: {what}")
             time.sleep(0.15)
 
 

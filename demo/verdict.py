@@ -31,26 +31,26 @@ def checks(demo, facts):
         (f"each of the {len(dead)} dead attempts is lost exactly once, with its two events",
          [fact_of[run] for run in dead if not lost_once(fact_of[run])]),
         ("lease, worker and process identity are kept in the events", unkept),
-        (f"none of the {len(alive)} living ones was touched",
+        (f"none of the {len(alive)} live attempts was changed",
          [fact_of[run] for run in alive if not untouched(fact_of[run])]),
-        ("every stopped one was judged running and put off",
+        ("every stopped worker was found running and rechecked later",
          [fact_of[run] for run in demo.of("stopped") if not put_off(fact_of[run])]),
-        ("every process really ended as the table says",
+        ("every process ended as the table records",
          [(run, code) for run, code in codes.items()
           if code != (-signal.SIGKILL if demo.part_of[run] == "killed" else 0)]),
         ("every run has one attempt: nothing was executed again",
          [fact for fact in facts if fact["attempt_number"] != 1]
          + ([] if len(facts) == len(demo.part_of) else [f"{len(facts)} attempts"])),
-        ("the late answer of the frozen replica was fenced and changed nothing",
+        ("the late verdict of the frozen supervisor was fenced and changed nothing",
          not_fenced(demo)),
-        ("what the killed replica held was judged by another",
+        ("another supervisor took over the claims of the killed one",
          [orphan for orphan in demo.orphans if any(
              judgement["owner"] == "replica-1" and judgement["version"] == orphan["version"]
              and judgement["kind"] == orphan["kind"]
              for fact in facts if orphan["id"] in (fact["run_id"], str(fact["attempt_id"]))
              for judgement in fact["judgements"])]
          if demo.orphans else ["it held nothing"]),
-        ("the other replicas ended with status 0",
+        ("the other supervisors exited with status 0",
          [(name, demo.stage.processes[name].returncode, demo.stage.errors(name)[-300:])
           for name in ("replica-2", "replica-3") if demo.stage.processes[name].returncode]),
         ("nothing is left: an independent ql3_observe(1) finds nothing", left),

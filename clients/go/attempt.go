@@ -54,7 +54,7 @@ func (a attempt) claim(ctx context.Context) (v verdict, err error) {
 		doubt = doubt || !errors.Is(err, errNoConnection) && !refused(err)
 		if refused(err) || !pause(ctx, try) {
 			if doubt { // The claim may have been recorded, and would block the item.
-				err = errors.Join(err, a.keep(ctx, "not_sent", "its claim was not answered"))
+				err = errors.Join(err, a.keep(ctx, "not_sent", "the claim was not confirmed"))
 			}
 			return v, err
 		}
@@ -69,9 +69,9 @@ func (a attempt) askPermission(ctx context.Context) error {
 	switch {
 	case err != nil:
 	case granted != "t":
-		err = errors.New("the permission was refused")
+		err = errors.New("the permit was refused")
 	case elapsed(asked) > a.ObserveAfter/2:
-		err = errors.New("the permission came too late")
+		err = errors.New("the permit arrived too late")
 	default:
 		if err = ctx.Err(); err == nil {
 			return nil
@@ -114,7 +114,7 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 		for try := 0; ; try++ {
 			answer, err := a.settle(context.WithoutCancel(ctx), outcome, detail)
 			if err == nil && answer == "foreign" && outcome != "not_sent" {
-				stored <- errors.New("after a failover the item is known as something else")
+				stored <- errors.New("the item has a different record after a failover")
 				return
 			}
 			if err == nil && answer != "asserted" {

@@ -96,7 +96,7 @@ bool agreed(const Consent& consent, std::string_view what) {
   if (only_said(consent.dry_run, what)) return false;
   if (isatty(STDIN_FILENO) == 0) {
     throw std::invalid_argument(
-        fmt::format("will {}: nobody at a terminal can be asked, so say --yes", what));
+        fmt::format("will {}: there is no terminal to confirm this, so pass --yes", what));
   }
   std::cerr << "will " << printable(what) << "\ncontinue? [y/N] ";
   const int said = std::getchar();

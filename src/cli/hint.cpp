@@ -38,11 +38,10 @@ std::string hint_for(const StoreError& error) {
     case StoreCode::unreachable:
       if (std::string_view(error.what()).find("certificate") != std::string_view::npos) {
         return "openssl s_client -starttls postgres -connect HOST:PORT shows the certificate; in "
-               "--dsn, sslrootcert names the file that vouches for it, and sslmode says what is "
-               "checked.";
+               "--dsn, sslrootcert names the CA file, and sslmode sets what is verified.";
       }
-      return "--dsn or QL3_DSN says which database, as in 'postgres://user@host/database', "
-             "else PGHOST, PGDATABASE, PGUSER and PGSERVICE.";
+      return "Specify the database with --dsn or QL3_DSN, as in 'postgres://user@host/database'. "
+             "Otherwise PGHOST, PGDATABASE, PGUSER and PGSERVICE apply.";
     case StoreCode::invalid:
       if (!error.sqlstate().empty()) break;
       return "--dsn takes 'name=value name=value …' or 'postgresql://user@host/database'; "
@@ -59,7 +58,7 @@ std::string hint_for(const StoreError& error) {
                "a new extension has no record of earlier dispatches, so they could run again.";
       }
       if (error.sqlstate() == "3F000" || error.sqlstate() == "42P01")
-        return "Is it in another database? --dsn or QL3_DSN says which.";
+        return "If it is in another database, specify that with --dsn or QL3_DSN.";
       break;
     case StoreCode::denied:
       if (error.sqlstate() != "42501") break;
@@ -68,11 +67,13 @@ std::string hint_for(const StoreError& error) {
         return "give --version, or grant observer";
       }
       if (names_a_view(server.message)) {
-        return "The views want the profile observer or operator, which the owner of the extension "
+        return "The views require the profile observer or operator, which the owner of the "
+               "extension "
                "grants: SELECT ql3.ql3_grant(role, 'observer').";
       }
       if (about_us) {
-        return "The owner of the extension grants: SELECT ql3.ql3_grant(role, profile); "
+        return "The owner of the extension can grant a profile: SELECT ql3.ql3_grant(role, "
+               "profile); "
                "the profiles are runtime, observer and operator.";
       }
       break;

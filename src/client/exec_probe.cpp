@@ -48,7 +48,8 @@ const char* why_not_found(const std::string& program) {
     return errno == EACCES ? "cannot be reached: permission denied for a directory"
                            : "does not exist";
   }
-  return S_ISREG(about.st_mode) ? "is not executable for this user: chmod +x" : "is no file";
+  return S_ISREG(about.st_mode) ? "is not executable for this user: chmod +x"
+                                : "is not a regular file";
 }
 
 std::vector<std::string> clean_environment() {
@@ -73,7 +74,7 @@ std::string late(Clock::Length timeout) {
                      to_text(std::chrono::duration_cast<Milliseconds>(timeout)));
 }
 
-std::string too_large() { return fmt::format("the answer has more than {} bytes", answer_max); }
+std::string too_large() { return fmt::format("the response has more than {} bytes", answer_max); }
 
 Milliseconds until(Clock::Time end) {
   return std::max(std::chrono::ceil<Milliseconds>(end - BootClock::now()), Milliseconds::zero());

@@ -53,17 +53,18 @@ Parameter unless_empty(const std::string& text) {
 template <typename Meaning, typename One, std::size_t Size>
 std::vector<Meaning> page_words(const Result& result, std::span<const One> page,
                                 const Word<Meaning> (&known)[Size]) {
-  if (result.rows() != static_cast<int>(page.size())) malformed("rows are missing in the answer");
+  if (result.rows() != static_cast<int>(page.size()))
+    malformed("rows are missing from the response");
   std::vector<std::optional<Meaning>> words(page.size());
   for (int row = 0; row < result.rows(); ++row) {
     const std::int64_t ordinal = result.integer(row, 0);
     if (ordinal < 1 || ordinal > static_cast<std::int64_t>(page.size())) {
-      malformed("an answer has a position that was not asked");
+      malformed("the response has a position that was not requested");
     }
     const auto at = static_cast<std::size_t>(ordinal - 1);
     const Held& held = held_of(page[at]);
     if (words[at] || result.text(row, 1) != held.kind || result.text(row, 2) != held.id) {
-      malformed("an answer speaks about another target");
+      malformed("the response refers to another job");
     }
     words[at] = meaning_of(result.text(row, 3), known);
   }

@@ -40,7 +40,7 @@ void ProbeRegistry::add(const std::string& kind, std::shared_ptr<Probe> probe,
                         Milliseconds timeout) {
   if (!is_kind(kind)) {
     throw std::invalid_argument(fmt::format(
-        "kind \"{}\" is not a lower-case word of at most 63 characters", kind.substr(0, 80)));
+        "kind \"{}\" is not a lower-case identifier of at most 63 characters", kind.substr(0, 80)));
   }
   if (probe == nullptr) throw std::invalid_argument(fmt::format("kind {} has no probe", kind));
   if (timeout <= Milliseconds::zero() || timeout > timeout_max) {
@@ -49,9 +49,10 @@ void ProbeRegistry::add(const std::string& kind, std::shared_ptr<Probe> probe,
                     "at most {}",
                     kind, to_text(timeout), to_text(timeout_max)));
   }
-  if (entries_.size() >= size_max) throw std::invalid_argument("there are 32 probes already");
+  if (entries_.size() >= size_max)
+    throw std::invalid_argument("at most 32 probes can be registered");
   if (!entries_.emplace(kind, Entry{std::move(probe), timeout}).second) {
-    throw std::invalid_argument(fmt::format("kind {} has a probe already", kind));
+    throw std::invalid_argument(fmt::format("kind {} already has a probe", kind));
   }
 }
 

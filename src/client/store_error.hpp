@@ -11,23 +11,23 @@ namespace ql3 {
 
 // Stable: a code never changes its meaning, and to_text(code) never changes its word.
 enum class StoreCode {
-  unreachable,        // no connection; nothing was sent
-  lost_reply,         // sent, and the connection broke or was silent too long: done or not
+  unreachable,        // the connection failed, so nothing was sent
+  lost_reply,         // no response arrived, so the statement may or may not have run
   read_only,          // a standby, or a primary that turned read-only (25006 from ql3 itself)
   shutting_down,      // the server is stopping or starting (57P01 57P02 57P03 57P05)
-  exhausted,          // disk, memory or connections (53xxx)
-  locked,             // a lock was not got in time (55P03)
+  exhausted,          // out of disk space, memory or connections (53xxx)
+  locked,             // a lock wait timed out (55P03)
   conflict,           // serialization failure or deadlock (40xxx)
   cancelled,          // the statement was cancelled or timed out at the server (57014 25P04)
   not_ready,          // the extension is not installed here, or too old (3F000 42883 42P01)
-  denied,             // a right is missing (42501 28xxx)
+  denied,             // a privilege is missing, or authentication failed (42501 28xxx)
   unknown_kind,       // no source of this kind is attached (42704)
-  not_possible,       // the object is not in the state it needs (55000 55006)
-  wrong_transaction,  // isolation or transaction block (25xxx 0A000)
-  bad_text,           // a text this database cannot store (22021 22P05)
-  invalid,            // an argument was refused (other 22xxx 42xxx 54xxx)
-  malformed,          // the answer is not what the interface promises
-  failed              // anything else
+  not_possible,       // the object is not in the required state (55000 55006)
+  wrong_transaction,  // wrong isolation level or transaction state (25xxx 0A000)
+  bad_text,           // the database encoding cannot store a value (22021 22P05)
+  invalid,            // an argument was rejected (other 22xxx 42xxx 54xxx)
+  malformed,          // the response has an unexpected format
+  failed              // any other error
 };
 
 QL3_API std::string_view to_text(StoreCode code) noexcept;

@@ -42,7 +42,7 @@ void check_options(const SupervisorOptions& options, const ProbeRegistry& probes
     throw std::invalid_argument("the grace period is negative");
   constexpr Milliseconds longest(retry_delay_max / 1000);
   if (options.recheck < least || options.recheck > longest) {
-    throw std::invalid_argument(fmt::format("the time until a recheck {} is outside of {} to {}",
+    throw std::invalid_argument(fmt::format("the recheck interval {} is outside of {} to {}",
                                             to_text(options.recheck), to_text(least),
                                             to_text(longest)));
   }

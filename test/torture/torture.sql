@@ -37,16 +37,16 @@ INSERT INTO torture.ways VALUES
   ('pointer', 'XX000', 'unknown C++ exception', '', ''),
   ('raise', 'XX001', 'raised in a leaf', 'the detail', 'the hint'),
   ('raise_in_callback', 'XX001', 'raised in a leaf', 'the detail', 'the hint'),
-  ('callback_uncopied', 'XX001', 'out of memory while an error was reported', '', ''),
-  ('raise_uncopied', 'XX001', 'out of memory while an error was reported', '', ''),
+  ('callback_uncopied', 'XX001', 'out of memory while reporting an error', '', ''),
+  ('raise_uncopied', 'XX001', 'out of memory while reporting an error', '', ''),
   ('cancel', '57014', 'canceling statement due to user request', '', ''),
-  ('cancel_uncopied', '57014', 'out of memory while an error was reported', '', ''),
+  ('cancel_uncopied', '57014', 'out of memory while reporting an error', '', ''),
   ('huge_palloc', 'XX000', 'invalid memory alloc request size 1073741824', '', ''),
   ('huge_text', 'XX000', 'invalid memory alloc request size 2147483649', '', ''),
   ('no_memory', '53200', 'out of memory', 'the context is exhausted', ''),
   ('prepare', '42P01', 'relation "nowhere" does not exist', '', ''),
   ('execute', '22012', 'division by zero', '', ''),
-  ('null_cell', 'XX000', 'unexpected null in a row of ql3', '', ''),
+  ('null_cell', 'XX000', 'unexpected null value in a ql3 table', '', ''),
   ('syscache', '42704', 'invalid role OID: 4294967290', '', ''),
   ('relation', 'XX000', 'could not open relation with OID 4294967290', '', ''),
   ('relation_kept_open', 'XX001', 'raised in a leaf', 'the detail', 'the hint'),
@@ -58,7 +58,7 @@ INSERT INTO torture.ways VALUES
   ('array', '54000', 'array size exceeds the maximum allowed (134217727)', '', ''),
   ('snapshot_kept', 'XX001', 'raised in a leaf', 'the detail', 'the hint'),
   ('warning', 'XX001', 'raised in a leaf', 'the detail', 'the hint'),
-  ('no_plan', 'XX000', 'statement of ql3 failed: SPI_ERROR_ARGUMENT', '', '');
+  ('no_plan', 'XX000', 'internal ql3 statement failed: SPI_ERROR_ARGUMENT', '', '');
 
 -- Where the failure happens; a statement of ours needs SPI, so each begins with a session.
 CREATE TABLE torture.places (places text PRIMARY KEY);

@@ -130,7 +130,7 @@ TEST_F(DispatchTest, RefusesARequestThatCannotBeSent) {
 
 TEST_F(DispatchTest, WithoutAWritablePrimaryNothingIsSentAndNothingChanged) {
   store.on_claim = [](int) -> ClaimAnswer {
-    throw StoreError(StoreCode::read_only, "no server takes writes");
+    throw StoreError(StoreCode::read_only, "no server is writable");
   };
   const DispatchReport report = dispatch();
   EXPECT_EQ(report.end, DispatchEnd::refused);
@@ -397,7 +397,7 @@ TEST_F(DispatchTest, NotSentThatIsRefusedForGoodIsLeftToRecovery) {
   const DispatchReport report = dispatch();
   EXPECT_EQ(report.end, DispatchEnd::not_sent);
   EXPECT_FALSE(report.stored);
-  EXPECT_NE(report.detail.find("recovery"), std::string::npos);
+  EXPECT_NE(report.detail.find("checked later"), std::string::npos);
   EXPECT_EQ(store.count("settle"), 1);
 }
 

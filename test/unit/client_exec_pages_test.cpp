@@ -144,9 +144,9 @@ TEST_F(ExecPages, AnyOrderAndWhatIsMissingIsUnknown) {
       "  echo\n"
       "done");
   EXPECT_EQ(page({"a", "b", "c"}),
-            "c=running a=unknown(the answer is for another target: its kind differs) "
-            "b=unknown(not answered; of a line that names nobody: "
-            "the answer names no target that was asked for)");
+            "c=running a=unknown(the response is for another job: its kind differs) "
+            "b=unknown(not answered; a line named no job: "
+            "the response names no requested job)");
 }
 
 TEST_F(ExecPages, WhatIsGarbledCostsItsOwnTargetOnly) {
@@ -157,9 +157,9 @@ TEST_F(ExecPages, WhatIsGarbledCostsItsOwnTargetOnly) {
   alone();
   EXPECT_EQ(page({"a", "bad", "b", "odd", "nobody", "c"}),
             "a=running b=running odd=unknown(the verdict \"lost\" is not known) c=running "
-            "bad=unknown(not answered; of a line that names nobody: the answer is no JSON) "
-            "nobody=unknown(not answered; of a line that names nobody: the answer is no JSON)");
-  EXPECT_EQ(page({"nobody"}), "nobody=unknown(the answer names no target that was asked for)");
+            "bad=unknown(not answered; a line named no job: the response is not valid JSON) "
+            "nobody=unknown(not answered; a line named no job: the response is not valid JSON)");
+  EXPECT_EQ(page({"nobody"}), "nobody=unknown(the response names no requested job)");
 }
 
 TEST_F(ExecPages, ACrashBreaksThePageOffAndNotTheNext) {

@@ -66,11 +66,11 @@ const std::vector<Rude> all = {
        return ProbeAnswer{Verdict::succeeded, Why::none, {}, {}};
      },
      "a verdict on a dispatch"},
-    {"no-json", [](auto&&...) { return with_evidence("nobody there"); }, "no JSON"},
-    {"no-object", [](auto&&...) { return with_evidence("[1]"); }, "no JSON object"},
+    {"no-json", [](auto&&...) { return with_evidence("nobody there"); }, "not valid JSON"},
+    {"no-object", [](auto&&...) { return with_evidence("[1]"); }, "not a JSON object"},
     {"nul", [](auto&&...) { return with_evidence(R"({"a":"\u0000"})"); }, "NUL character"},
     {"zero", [](auto&&...) { return with_evidence(std::string("{}\0", 3)); }, "NUL character"},
-    {"no-utf8", [](auto&&...) { return with_evidence("{\"a\":\"\xff\"}"); }, "no JSON"},
+    {"no-utf8", [](auto&&...) { return with_evidence("{\"a\":\"\xff\"}"); }, "not valid JSON"},
     {"deep", [](auto&&...) { return with_evidence(deep); }, "nested too deep"},
     {"large", [](auto&&...) { return with_evidence(std::string(300'000'000, '{')); }, "bytes"},
 };

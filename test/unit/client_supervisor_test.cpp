@@ -510,7 +510,8 @@ TEST_F(Supervisor, AProbeThatIgnoresItsCancellationIsLeftBehindOnce) {
   EXPECT_EQ(supervisor->abandoned_probes(), 1U);
   const auto settled = claims.calls("settle");
   ASSERT_EQ(settled.size(), 3U);
-  const char* const left = "unknown: provider_unavailable: the last probe of this kind still runs";
+  const char* const left =
+      "unknown: provider_unavailable: the previous probe of this kind is still running";
   EXPECT_EQ(settled[1].note, left);
   EXPECT_EQ(settled[2].note, left);
   EXPECT_EQ(report.remaining, 3);

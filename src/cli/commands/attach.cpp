@@ -173,24 +173,26 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
 }
 
 const Command attach_command(
-    Group::first_day, "attach", "attach a view or table as source of a kind",
+    Group::first_day, "attach", "attach a job queue, view or table for recovery",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<AttachOptions>();
       app.add_option("KIND", options->kind, "the kind");
       app.add_option("RELATION", options->relation, "the view or table");
       app.add_option("--transition", options->transition,
-                     "function that puts a job back, like "
+                     "function that requeues a job, such as "
                      "\"put_back(text,text,timestamptz,text,jsonb)\"")
           ->check(signature_fault)
           ->type_name("SIGNATURE");
       app.add_option("--max-failures", options->max_failures,
-                     "park a target after so many failures (default never)")
+                     "park a job after this many failures (default never)")
           ->check(CLI::Range(1, failure_count_max));
       CLI::Option* const hold =
           add_duration(app, "--max-hold", options->max_hold, std::chrono::seconds(1),
                        Milliseconds(max_hold_max / 1000),
-                       "longest hold of one claim with all its renewals (default 1h)");
-      app.add_flag("--unlimited-hold", options->unlimited_hold, "no longest hold")->excludes(hold);
+                       "maximum duration of a claim, including renewals (default 1h)");
+      app.add_flag("--unlimited-hold", options->unlimited_hold,
+                   "do not limit the duration of a claim")
+          ->excludes(hold);
       app.add_flag("--allow-slow", options->allow_slow,
                    "accept a source without an index on lost_at");
       const std::vector<CLI::Option*> others = app.get_options();

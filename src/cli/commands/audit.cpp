@@ -104,8 +104,8 @@ int audit(const AuditOptions& options) {
       fmt::print("TAMPERED WITH: {} of {} events are invalid, the first is {}\n", seen.unsound,
                  seen.events, seen.first_unsound);
     } else {
-      fmt::print("{} events, each follows the one before{}{}\n", seen.events,
-                 seen.events > 0 ? "; keep this elsewhere and look for it with --holds: " : "",
+      fmt::print("{} events, hash chain intact{}{}\n", seen.events,
+                 seen.events > 0 ? "; store this digest elsewhere and check it with --holds: " : "",
                  seen.last_digest);
     }
     if (missed) fmt::print("CUT: no event has the digest {}\n", options.holds);

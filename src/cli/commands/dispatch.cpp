@@ -38,8 +38,8 @@ Request uid and item form an idempotency key. Derive them from the operation:
   a payment                   --request order-17 --item payment
   a mail                      --request order-17-shipped --item ada@example.org
   a scheduled job             --request backup-2026-12-17T03:00Z --item db-main
-  a step of an agent's run    --request RUN-STEP --item TOOL, both as the run's log has them
-  an object of Kubernetes     --request UID-GENERATION of its metadata --item NAMESPACE/NAME
+  a step of an agent's run    --request RUN-STEP --item TOOL, both taken from the run's log
+  a Kubernetes object         --request UID-GENERATION of its metadata --item NAMESPACE/NAME
 
 )";
 
@@ -179,7 +179,7 @@ void check_statuses(const DispatchCommand& options) {
   for (const std::string& word : options.failed_statuses) {
     if (word == any_status) continue;
     if (std::count(not_sent.begin(), not_sent.end(), statuses_of({word}).front()) > 0) {
-      throw CLI::ValidationError("--failed-status", word + " is declared as not sent too");
+      throw CLI::ValidationError("--failed-status", word + " is also declared as not sent");
     }
   }
 }

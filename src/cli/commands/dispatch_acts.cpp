@@ -31,8 +31,8 @@ struct DispatchAct {
 
 int override_attempt(const DispatchAct& of) {
   if (!agreed(of.consent,
-              fmt::format("record the override {} for attempt {} while its state is {}; it makes "
-                          "nothing sendable and is not taken back",
+              fmt::format("record the override {} for attempt {} while its state is {}; this "
+                          "cannot be undone, and the action will not run again",
                           of.outcome, of.attempt, of.state))) {
     return done;
   }
@@ -52,9 +52,9 @@ int record(const DispatchAct& of) {
       log::warn("{} {}, so it differs from the same id without that character", name, edge);
     }
   }
-  if (!agreed(of.consent, fmt::format("record that {} of item {}, request {}, ended {}: the item "
-                                      "is closed by it",
-                                      of.action, of.item, of.request, of.outcome))) {
+  if (!agreed(of.consent,
+              fmt::format("record that {} of item {}, request {}, ended {}: this closes the item",
+                          of.action, of.item, of.request, of.outcome))) {
     return done;
   }
   const Parameter parameters[] = {of.request,   of.item,    of.action,
@@ -82,7 +82,7 @@ int confirm_promotion(const DispatchAct& of) {
   if (!agreed(of.consent,
               fmt::format("confirm system identifier {}, timeline {}, by method {}; that {}",
                           of.system_identifier, of.timeline, of.method,
-                          asserts.empty() ? "covers what came before (nothing waits for it now)"
+                          asserts.empty() ? "covers earlier timelines (none needs confirmation now)"
                                           : asserts))) {
     return done;
   }
@@ -95,7 +95,7 @@ int confirm_promotion(const DispatchAct& of) {
 
 // Without a question: a halt is for emergencies, and unhalt undoes it.
 int halt(const DispatchAct& of) {
-  if (only_said(of.consent.dry_run, "halt every new claim and permit of dispatch")) return done;
+  if (only_said(of.consent.dry_run, "halt all new dispatches")) return done;
   const Parameter parameters[] = {of.reason};
   Connection connection(connection_to(of.database));
   answer(

@@ -26,7 +26,7 @@ int preview_import(const ImportOptions& options) {
   ImportFile file(options.file);
   std::size_t count = 0;
   while (const std::size_t more = file.next_batch().ids.size()) count += more;
-  only_said(true, fmt::format("import {} targets of kind {}", count, options.kind));
+  only_said(true, fmt::format("import {} jobs of kind {}", count, options.kind));
   return done;
 }
 
@@ -62,7 +62,7 @@ int import_jobs(const ImportOptions& options) {
 }
 
 const Command import_command(
-    Group::records, "import", "Import the recovery state of jobs from another system.",
+    Group::records, "import", "import the recovery state of jobs from another system",
     [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ImportOptions>();
       app.add_option("KIND", options->kind, "Kind of the jobs.")->required();

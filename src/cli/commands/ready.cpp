@@ -95,10 +95,11 @@ int ready(const ReadyOptions& options) {
 }
 
 const Command ready_command(Group::first_day, "ready",
-                            "is it installed as shipped, and does the server keep what it promises",
+                            "check the installation and the server's settings",
                             [](CLI::App& app) -> Run {
                               const auto options = std::make_shared<ReadyOptions>();
-                              app.add_option("--for", options->needed_for, "only what this needs")
+                              app.add_option("--for", options->needed_for,
+                                             "run only the checks that this feature needs")
                                   ->transform(choice_of({"recovery", "dispatch"}));
                               app.footer("Example:\n  ql3 ready --for recovery");
                               add_database_options(app, options->database);

@@ -137,8 +137,8 @@ int act_on_many(const TargetOptions& options, const TargetAct& what) {
   }
   // A person sees which before the question.
   if (!options.consent.yes) print_found(options, found);
-  if (!agreed(options.consent, fmt::format("{} these {} targets of kind {}", what.name,
-                                           found.size(), options.kind))) {
+  if (!agreed(options.consent,
+              fmt::format("{} these {} jobs of kind {}", what.name, found.size(), options.kind))) {
     return done;
   }
   (&what == &releasing ? release_found : park_found)(connection, options, found);

@@ -93,7 +93,7 @@ class ProbeChooser {
     std::shared_ptr<WorkerProbe>& probe = process_probes_[mode];
     if (!probe) probe = make_process_probe(!mode.empty());
     if (std::exchange(built_in_[kind].process, probe)) {
-      throw std::invalid_argument(fmt::format("kind {} has a probe already", kind));
+      throw std::invalid_argument(fmt::format("kind {} already has a probe", kind));
     }
   }
 

@@ -31,8 +31,8 @@ StoreError why_unreachable(std::string_view message) {
   constexpr StoreCode shutting_down = StoreCode::shutting_down;
   static constexpr std::string_view bad_string = "the connection string is not valid";
   static constexpr Known known[] = {
-      {"session is read-only", read_only, "no server takes writes"},
-      {"in hot standby mode", read_only, "no server takes writes"},
+      {"session is read-only", read_only, "no server is writable"},
+      {"in hot standby mode", read_only, "no server is writable"},
       {"authentication failed", unreachable, "authentication failed"},
       {"no password supplied", unreachable, "a password is needed"},
       {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
@@ -42,12 +42,13 @@ StoreError why_unreachable(std::string_view message) {
       {"remaining connection slots", exhausted, "the server has too many connections"},
       {"does not match host name", unreachable,
        "the server's certificate is for another host name"},
-      {"does not support SSL", unreachable, "the server offers no TLS, and sslmode asks for it"},
+      {"does not support SSL", unreachable,
+       "the server does not support TLS, which sslmode requires"},
       {"root certificate file", unreachable,
        "no root certificate to check the server's certificate"},
       {"certificate has expired", unreachable, expired},
       {"certificate verify failed", unreachable,
-       "no root certificate vouches for the server's certificate"},
+       "the server's certificate is not signed by a trusted authority"},
       {"timeout expired", unreachable, "connecting took too long"},
       {"could not translate host name", unreachable, "the host name is not known"},
       {"refused", unreachable, "the connection was refused"},
@@ -59,10 +60,10 @@ StoreError why_unreachable(std::string_view message) {
       {"MULE_INTERNAL", unreachable, "the database encoding MULE_INTERNAL is not supported"},
       {"definition of service", invalid, "the service is not defined"},
       {"service file", invalid, "the service file cannot be used"},
-      {"SSL", unreachable, "the encrypted connection could not be made"},
-      {"certificate", unreachable, "the encrypted connection could not be made"},
+      {"SSL", unreachable, "could not establish a TLS connection"},
+      {"certificate", unreachable, "could not establish a TLS connection"},
       {"role \"", unreachable, "the role does not exist or may not log in"},
-      {"database \"", unreachable, "the database does not exist or takes no connections"},
+      {"database \"", unreachable, "the database does not exist or does not accept connections"},
   };
   for (const std::string& keyword : input::libpq_keywords()) {
     if (message.starts_with("invalid " + keyword + " ") ||

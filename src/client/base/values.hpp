@@ -38,7 +38,7 @@ Meaning meaning_of(std::string_view text, const Word<Meaning> (&words)[size]) {
   for (const Word<Meaning>& word : words) {
     if (word.text == text) return word.meaning;
   }
-  malformed("the answer has a word that is not known");
+  malformed("the response contains an unrecognized value");
 }
 
 }  // namespace ql3

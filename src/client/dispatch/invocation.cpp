@@ -132,7 +132,7 @@ DispatchReport Invocation::claim_given_up(const StoreError* error) {
   if (error != nullptr) report.error = *error;
   if (error == nullptr || stop_.stopping.stop_requested()) {
     report.end = DispatchEnd::not_sent;
-    report.detail = "stopped before the claim was answered";
+    report.detail = "stopped before the claim was confirmed";
   }
   free_unanswered_claim();
   return report;
@@ -144,7 +144,7 @@ DispatchReport Invocation::claim_given_up(const StoreError* error) {
 void Invocation::free_unanswered_claim() {
   latch_.give_up();
   if (!claim_in_doubt_) return;
-  storage_.keep_not_sent("its claim was never answered", nullptr, stop_.detaching,
+  storage_.keep_not_sent("the claim was not confirmed", nullptr, stop_.detaching,
                          clock_.now() + options_.answer_limit);
 }
 
@@ -162,11 +162,11 @@ std::optional<DispatchReport> Invocation::permit() {
       const PermitAnswer answer = store_.permit(
           request_, token_, permit_,
           std::min<Clock::Length>(limit(), Clock::Length(request_.observe_after) / 2));
-      if (!answer.granted) return give_up(DispatchEnd::not_sent, "the permission was refused");
+      if (!answer.granted) return give_up(DispatchEnd::not_sent, "the permit was refused");
       if (is_behind(answer.place, claimed_at_)) {
         return give_up(DispatchEnd::not_sent,
-                       "the server's log went backwards between claim and permission: it was "
-                       "rolled back or is another one");
+                       "the WAL position went backwards between claim and permit: the server was "
+                       "restored or replaced");
       }
       latch_.arm(permit_asked_ + Clock::Length(request_.observe_after) / 2);
       return std::nullopt;
@@ -177,20 +177,20 @@ std::optional<DispatchReport> Invocation::permit() {
       if (auto ended = permit_failed(error)) return ended;
     }
   } while (pause(backoff.next()));
-  return give_up(DispatchEnd::not_sent, "the permission was not had in time");
+  return give_up(DispatchEnd::not_sent, "the permit was not obtained in time");
 }
 
 // Nothing when the permit may be asked again under the same id: the server has said, in so many
 // words, that it did nothing, or nothing ever reached it.
 std::optional<DispatchReport> Invocation::permit_failed(const StoreError& error) {
   if (leaves_doubt(error)) {
-    return give_up(DispatchEnd::not_sent, "the permission was not answered", &error);
+    return give_up(DispatchEnd::not_sent, "the permit was not confirmed", &error);
   }
   if (error.code() == StoreCode::not_possible) {
     return give_up(DispatchEnd::halted, "dispatch is halted", &error);
   }
   if (!error.retryable()) {
-    return give_up(DispatchEnd::refused, "the permission was refused", &error);
+    return give_up(DispatchEnd::refused, "the permit was refused", &error);
   }
   return std::nullopt;
 }
@@ -206,7 +206,7 @@ DispatchReport Invocation::give_up(DispatchEnd end, const std::string& why,
   const auto answer =
       storage_.keep_not_sent(why, permit_sent_ ? &permit_ : nullptr, stop_.detaching);
   report.stored = answer == SettleAnswer::recorded || answer == SettleAnswer::concluded;
-  if (!answer) report.detail += "; this is not stored, recovery will look at the attempt";
+  if (!answer) report.detail += "; this is not stored, so the attempt must be checked later";
   if (end == DispatchEnd::not_sent && answer == SettleAnswer::foreign) {
     report.end = DispatchEnd::foreign;
   } else if (end == DispatchEnd::not_sent && answer == SettleAnswer::concluded) {
@@ -218,7 +218,7 @@ DispatchReport Invocation::give_up(DispatchEnd end, const std::string& why,
 // In a forked child: the attempt and the connection are the parent's.
 DispatchReport Invocation::leave() {
   if (extension_) extension_->abandon();
-  return report_of(DispatchEnd::left, "this is a forked child: the attempt is its parent's");
+  return report_of(DispatchEnd::left, "a forked child cannot use its parent's attempt");
 }
 
 std::optional<DispatchReport> Invocation::make_call(const DispatchCall& call, CallResult& result) {
@@ -234,7 +234,7 @@ std::optional<DispatchReport> Invocation::make_call(const DispatchCall& call, Ca
     return give_up(DispatchEnd::not_sent, "stopped before the call");
   }
   if (!latch_.open(clock_.now())) {
-    return give_up(DispatchEnd::not_sent, "the permission came too late to be used");
+    return give_up(DispatchEnd::not_sent, "the permit arrived too late to be used");
   }
   try {
     result = call(stop_);
@@ -258,9 +258,10 @@ Heartbeat::Went Invocation::extend() {
     went = answer == ExtendAnswer::extended ? Heartbeat::Went::well : Heartbeat::Went::over;
     if (went == Heartbeat::Went::over) {
       tell(listener_, Level::warning,
-           answer == ExtendAnswer::concluded
-               ? "the attempt was concluded while the call runs; its result is stored all the same"
-               : "the attempt's row is gone while the call runs; its result will be asserted");
+           answer == ExtendAnswer::concluded ? "the attempt was concluded while the action was "
+                                               "running; its result will still be stored"
+                                             : "the attempt's row disappeared while the action was "
+                                               "running; its result will still be stored");
     }
   } catch (const std::exception& error) {
     tell(listener_, Level::warning, fmt::format("extending the attempt: {}", error.what()));

@@ -109,7 +109,7 @@ CallResult run_program(const ProgramOptions& options, const DispatchStop& stop,
   do ended = waitpid(child, &status, 0);
   while (ended < 0 && errno == EINTR);
   if (ended != child) {
-    return {outcome::unknown, fmt::format("the end of {} is not known", program), false};
+    return {outcome::unknown, fmt::format("the exit status of {} is unknown", program), false};
   }
   return result_of(options, status);
 }

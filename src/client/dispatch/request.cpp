@@ -33,7 +33,7 @@ std::string arguments_fault(const std::string& text) {
     return fmt::format("the arguments have {} bytes; the limit is {}", text.size(), arguments_max);
   }
   if (!is_text(text)) return "the arguments are not valid UTF-8, or contain a NUL character";
-  if (!nlohmann::json::accept(text)) return "the arguments are no JSON";
+  if (!nlohmann::json::accept(text)) return "the arguments are not valid JSON";
   // Nothing but an object begins with this letter, whatever white space comes before it.
   if (text[text.find_first_not_of(" \t\r\n")] != '{') return "the arguments are not a JSON object";
   return {};

@@ -90,7 +90,7 @@ SettleAnswer OutcomeStorage::store_once(const Fact& fact) {
   if (!gone || !fact.called || fact.what == outcome::not_sent) return answer;
   // The permission was ours, so the row was there: the server has lost it. A repeat begins with
   // the settle again, which recognises what an unanswered assertion has stored.
-  tell(listener_, Level::warning, "the attempt's row is gone: asserting it again");
+  tell(listener_, Level::warning, "the attempt's row is missing: storing it again");
   return settled_by(store_.reassert(request_, token_, fact.what, answer_limit_));
 }
 

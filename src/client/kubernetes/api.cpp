@@ -75,7 +75,7 @@ Api::Api(Access access) : access_(std::move(access)) {
     access_.server = in_cluster_server();
     if (access_.server.empty()) {
       throw std::invalid_argument(
-          "this is no pod of Kubernetes: say --kubernetes-server and a namespace");
+          "not running in a Kubernetes pod: specify --kubernetes-server and a namespace");
     }
     if (access_.ca_file.empty()) access_.ca_file = service_account_file("ca.crt");
     if (access_.token_file.empty()) access_.token_file = service_account_file("token");
@@ -83,10 +83,10 @@ Api::Api(Access access) : access_(std::move(access)) {
   while (access_.server.ends_with('/')) access_.server.pop_back();
   const std::string scheme = scheme_of_url(access_.server);
   if (scheme.empty()) {
-    throw std::invalid_argument("the Kubernetes server is no http or https address");
+    throw std::invalid_argument("the Kubernetes server is not an http or https URL");
   }
   if (scheme == "http" && !(access_.token_file.empty() && access_.ca_file.empty())) {
-    throw std::invalid_argument("a token and authorities of Kubernetes go with https only");
+    throw std::invalid_argument("a Kubernetes token or CA file requires an https URL");
   }
   // Leaves out any credentials in the URL.
   std::string identity = access_.server.substr(access_.server.rfind('@') + 1);

@@ -274,7 +274,7 @@ std::shared_ptr<WorkerProbe> make_probe(std::shared_ptr<Cluster> cluster, std::v
   for (Scope& scope : scopes) {
     if (scope.name_space.empty()) scope.name_space = own_namespace();
     if (scope.name_space.empty()) {
-      throw std::invalid_argument("which namespace? Say kubernetes:NAMESPACE");
+      throw std::invalid_argument("the namespace is unknown: specify kubernetes:NAMESPACE");
     }
     if (!is_dns_label(scope.name_space) ||
         !(scope.container.empty() || is_dns_label(scope.container))) {

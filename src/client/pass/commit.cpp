@@ -141,7 +141,7 @@ Clock::Length Pass::drop_late(std::vector<Judged*>& some) {
     // Nothing is sent: by our own clock the claim is over, and another may hold the target.
     reports_[one->at].late = true;
     end(one->at, TargetEnd::fenced,
-        fmt::format("late by {}: the claim is over",
+        fmt::format("late by {}: the claim has expired",
                     to_text(std::chrono::duration_cast<Milliseconds>(now - deadline))));
     return true;
   });
@@ -182,7 +182,7 @@ void Pass::act_on(Concluded word, Judged& one) {
     case Concluded::stale: return end(one.at, TargetEnd::stale, note);
     case Concluded::fenced: return end(one.at, TargetEnd::fenced, note);
     case Concluded::failed:
-      return end(one.at, TargetEnd::retry, "the transition failed, ql3.history says how; " + note);
+      return end(one.at, TargetEnd::retry, "the transition failed, see ql3.history; " + note);
     case Concluded::later: return;
     // Settling would spend the conclusion.
     case Concluded::paused: return keep(one.at, "its kind is paused");

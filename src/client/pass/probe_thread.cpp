@@ -30,7 +30,7 @@ ProbeAnswer thrown() {
     return no_answer(
         fmt::format("the probe threw: {}", what == nullptr ? "no text" : clean_text(what, 512)));
   } catch (...) {
-    return no_answer("the probe threw something that is no exception of the library");
+    return no_answer("the probe threw something other than a std::exception");
   }
 }
 
@@ -159,7 +159,7 @@ void ProbeThread::ask(const Targets& targets, std::size_t first, std::size_t cou
     state.signal->changed.notify_all();
     return;
   }
-  const char* fault = "the last probe of this kind still runs";
+  const char* fault = "the previous probe of this kind is still running";
   if (state.running->add(state.kind)) {
     try {
       const SignalsBlocked quiet;
@@ -168,7 +168,7 @@ void ProbeThread::ask(const Targets& targets, std::size_t first, std::size_t cou
       return;
     } catch (const std::system_error&) {
       state.running->remove(state.kind);
-      fault = "no thread for the probe";
+      fault = "could not start a thread for the probe";
     }
   }
   for (std::size_t at = 0; at < count; ++at) {

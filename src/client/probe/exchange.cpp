@@ -41,7 +41,7 @@ T* made(T* pointer) {
 // Once for the process, and only in one that has such a probe.
 void start_library() {
   static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
-  if (started != CURLE_OK) throw std::runtime_error("no HTTP client: libcurl cannot be started");
+  if (started != CURLE_OK) throw std::runtime_error("could not initialize libcurl");
 }
 
 std::string part_of(CURLU* url, CURLUPart part) {
@@ -144,7 +144,7 @@ class Exchange {
     const CURLcode code = curl_easy_setopt(easy_.get(), option, value);
     if (code == CURLE_OUT_OF_MEMORY) throw std::bad_alloc();
     // A libcurl without TLS, say: better no probe than one that does less than it promises.
-    if (code != CURLE_OK) throw std::runtime_error("libcurl does not know an option of the probe");
+    if (code != CURLE_OK) throw std::runtime_error("libcurl does not support a required option");
   }
 
   void only(const std::string& scheme) {
@@ -178,21 +178,21 @@ class Exchange {
 
   // In words of our own: libcurl's could name the host.
   std::string verdict(CURLcode code) const {
-    if (too_large_) return fmt::format("the answer has more than {} bytes", request_.answer_max);
+    if (too_large_) return fmt::format("the response has more than {} bytes", request_.answer_max);
     switch (code) {
       case CURLE_OK: break;
       case CURLE_OPERATION_TIMEDOUT: return late();
       case CURLE_COULDNT_RESOLVE_HOST: return "its host name cannot be resolved";
       case CURLE_COULDNT_CONNECT: return "it cannot be reached";
       case CURLE_PEER_FAILED_VERIFICATION: return "its certificate is not trusted";
-      case CURLE_SSL_CACERT_BADFILE: return "the file of certificates cannot be used";
+      case CURLE_SSL_CACERT_BADFILE: return "the CA file cannot be used";
       case CURLE_SSL_CONNECT_ERROR: return "no TLS connection";
       case CURLE_GOT_NOTHING:
       case CURLE_SEND_ERROR:
       case CURLE_RECV_ERROR:
-      case CURLE_PARTIAL_FILE: return "the connection broke before the answer was whole";
+      case CURLE_PARTIAL_FILE: return "the connection broke before the response was complete";
       default:
-        return fmt::format("the request failed with code {} of libcurl", static_cast<int>(code));
+        return fmt::format("the request failed with libcurl error {}", static_cast<int>(code));
     }
     return status() == 200 ? std::string() : fmt::format("HTTP status {}", status());
   }

@@ -29,7 +29,7 @@ json or_null(const std::optional<std::string>& text) { return text ? json(*text)
 // recursion, and of two equal keys the last would win in silence.
 json parse_strictly(std::string_view text) {
   // The parser takes a NUL for the end of the text.
-  if (text.find('\0') != std::string_view::npos) throw Refused{"the answer has a NUL character"};
+  if (text.find('\0') != std::string_view::npos) throw Refused{"the response has a NUL character"};
   bool too_deep = false;
   bool repeated = false;
   std::vector<std::set<std::string>> keys;
@@ -43,10 +43,10 @@ json parse_strictly(std::string_view text) {
     return !too_deep;
   };
   json parsed = json::parse(text.begin(), text.end(), watch, false);
-  if (too_deep) throw Refused{"the answer is nested too deep"};
-  if (parsed.is_discarded()) throw Refused{"the answer is no JSON"};
-  if (!parsed.is_object()) throw Refused{"the answer is no JSON object"};
-  if (repeated) throw Refused{"the answer has a key twice"};
+  if (too_deep) throw Refused{"the response is nested too deeply"};
+  if (parsed.is_discarded()) throw Refused{"the response is not valid JSON"};
+  if (!parsed.is_object()) throw Refused{"the response is not a JSON object"};
+  if (repeated) throw Refused{"the response has a duplicate key"};
   return parsed;
 }
 
@@ -66,14 +66,14 @@ void check_same(const json& answer, const char* key, const std::optional<std::st
   const auto said = answer.find(key);
   if (said == answer.end()) return;
   if (*said != or_null(expected)) {
-    throw Refused{fmt::format("the answer is for another target: its {} differs", key),
+    throw Refused{fmt::format("the response is for another job: its {} differs", key),
                   Why::conflicting_evidence};
   }
 }
 
 Verdict verdict_of(const json& answer, bool of_dispatch) {
   const auto said = answer.find("verdict");
-  if (said == answer.end() || !said->is_string()) throw Refused{"the answer has no verdict"};
+  if (said == answer.end() || !said->is_string()) throw Refused{"the response has no verdict"};
   const auto& word = said->get_ref<const std::string&>();
   static constexpr Verdict others[] = {Verdict::running, Verdict::not_running, Verdict::unknown};
   static constexpr Verdict dispatches[] = {Verdict::succeeded, Verdict::failed, Verdict::running,
@@ -99,7 +99,7 @@ Why why_of(const std::string& reason) {
 std::string reason_of(const json& answer) {
   const auto said = answer.find("reason");
   if (said == answer.end() || said->is_null()) return {};
-  if (!said->is_string()) throw Refused{"the reason is no text"};
+  if (!said->is_string()) throw Refused{"the reason is not a string"};
   return said->get<std::string>();
 }
 
@@ -113,7 +113,7 @@ void reject_large_evidence(const std::string& evidence) {
 std::string evidence_of(const json& answer) {
   const auto said = answer.find("evidence");
   if (said == answer.end() || said->is_null()) return {};
-  if (!said->is_object()) throw Refused{"the evidence is no JSON object"};
+  if (!said->is_object()) throw Refused{"the evidence is not a JSON object"};
   if (has_nul(*said)) throw Refused{"the evidence has a NUL character"};
   std::string text = said->dump();
   reject_large_evidence(text);
@@ -147,7 +147,7 @@ ProbeAnswer parse_answer(std::string_view text, const TargetOf& target_of) {
     const auto id = answer.find("id");
     const Target* const asked =
         target_of(id == answer.end() ? nullptr : id->get_ptr<const std::string*>());
-    if (asked == nullptr) throw Refused{"the answer names no target that was asked for"};
+    if (asked == nullptr) throw Refused{"the response names no requested job"};
     const Target& target = *asked;
     check_same(answer, "kind", target.kind);
     check_same(answer, "id", target.id);
@@ -161,7 +161,7 @@ ProbeAnswer parse_answer(std::string_view text, const TargetOf& target_of) {
   } catch (const Refused& refused) {
     return {Verdict::unknown, refused.why, refused.reason, {}};
   } catch (const json::exception&) {
-    return no_answer("the answer is not the JSON that was asked for");
+    return no_answer("the response has an unexpected JSON structure");
   }
 }
 
@@ -178,7 +178,7 @@ ProbeAnswer vetted(ProbeAnswer answer) {
   } catch (const Refused& refused) {
     return no_answer(refused.reason);
   } catch (const json::exception&) {
-    return no_answer("the evidence is not the JSON that was asked for");
+    return no_answer("the evidence has an unexpected JSON structure");
   }
 }
 

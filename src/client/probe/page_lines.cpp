@@ -73,7 +73,7 @@ void PageLines::end(std::string_view rest, std::string fault) {
   if (fault.empty() && page_.size() == 1) fault = nobodys_;
   if (fault.empty()) {
     fault = "not answered";
-    if (!nobodys_.empty()) fault += "; of a line that names nobody: " + nobodys_;
+    if (!nobodys_.empty()) fault += "; a line named no job: " + nobodys_;
   }
   for (std::size_t at = 0; at < page_.size(); ++at) {
     if (!has_answer_[at]) call_.answer(at, no_answer(fault));

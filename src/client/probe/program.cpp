@@ -58,7 +58,8 @@ ProbeProgram::ProbeProgram(const std::string& path, const std::vector<std::strin
       child_(start_probe_process(path, environment)),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (!wake_.open()) {
-    throw std::system_error(errno, std::generic_category(), "no descriptor for a probe");
+    throw std::system_error(errno, std::generic_category(),
+                            "could not allocate a file descriptor for the probe");
   }
 }
 
@@ -143,7 +144,7 @@ std::string ProbeProgram::end(std::string fault) {
     fault += fmt::format(" ({})", problem);
   }
   errors_.resize(errors_.find_last_not_of(" \t\r\n") + 1);
-  if (!errors_.empty()) fault += fmt::format("; it said: {}", clean_text(errors_, errors_kept));
+  if (!errors_.empty()) fault += fmt::format("; stderr: {}", clean_text(errors_, errors_kept));
   return fault;
 }
 

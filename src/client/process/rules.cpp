@@ -213,7 +213,7 @@ class ProcessCase {
       const std::string what = pid_.hidden == PidFacts::Hidden::this_pid
                                    ? fmt::format("process {}", worker_.pid)
                                    : "all processes";
-      return no_answer(fmt::format("no right to see {}: mount /proc without hidepid", what));
+      return no_answer(fmt::format("no permission to see {}: mount /proc without hidepid", what));
     }
     for (const LiveProcess& process : pid_.processes) {
       if (age_is_doubtful(process)) return doubtful_age();
@@ -273,7 +273,7 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   const bool local = stated || may_be_same_host(normalized_host(worker.host), host.here.host);
   if (worker.host.empty() || worker.pid <= 0 || !worker.started_at) {
     ProbeAnswer answer = unverifiable_worker(
-        "the job doesn't say which process works on it: name the worker HOST:PID, or start it with "
+        "the job has no recorded worker process: name the worker HOST:PID, or start it with "
         "ql3 run (docs/queues.md#jobs-without-a-recorded-worker)");
     if (!local) answer.host = worker.host;
     return answer;
@@ -297,7 +297,8 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   }
   if (!stated && !host.here.whole_host() && !host.same_container) {
     return no_answer(
-        "say process:container if the workers run in this container, which sees no others");
+        "use process:container if the workers run in this container; other processes are not "
+        "visible");
   }
   return std::nullopt;
 }

@@ -16,7 +16,7 @@ constexpr const char* commands[] = {
     "CREATE VIEW ql3_keeps.dispatches_that_drop_would_forget AS SELECT attempt, request_uid, item, state"
     "  FROM ql3.dispatches",
     "COMMENT ON VIEW ql3_keeps.dispatches_that_drop_would_forget IS"
-    " 'keeps a plain DROP EXTENSION ql3 from forgetting what was dispatched; DROP EXTENSION ql3 CASCADE forgets it'"};
+    " 'Prevents DROP EXTENSION ql3 without CASCADE, which would delete the dispatch records.'"};
 
 }  // namespace
 
@@ -34,7 +34,7 @@ void guard_against_drop() {
     keep_if([] {
       for (const char* each : commands)
         call([&] {
-          if (SPI_execute(each, false, 0) < 0) elog(ERROR, "could not guard the dispatches of ql3");
+          if (SPI_execute(each, false, 0) < 0) elog(ERROR, "could not create the view that protects dispatch records");
         });
       return true;
     });

@@ -71,11 +71,11 @@ Datum halt_dispatch(FunctionCallInfo fcinfo) {
     if (!IsTransactionBlock()) audit_halts_if_free();
     if (int const left = wait_for_permits(); left > 0)
       warn("01000",
-           (message_text<160>() << left << (left == 1 ? " call" : " calls") << " may still be permitted: asked for "
-                                << "before the halt, and not answered yet")
+           (message_text<160>() << left << (left == 1 ? " call" : " calls") << " may still be permitted: requested "
+                                << "before the halt, and still in progress")
                .view(),
-           "SELECT pid FROM pg_stat_activity WHERE query LIKE '%ql3_dispatch_permit%' shows by whom; "
-           "pg_terminate_backend(pid) ends one unanswered.");
+           "SELECT pid FROM pg_stat_activity WHERE query LIKE '%ql3_dispatch_permit%' lists the sessions. End one with "
+           "pg_terminate_backend(pid).");
     commit_halt();
   });
   return uuid_datum(halt);

@@ -231,9 +231,9 @@ std::optional<halt_reason> halted(const live_lineage& live) {
 
 std::string_view how_to_confirm(const live_lineage& live) {
   message_text<512> hint;
-  hint
-      << "Commits of an earlier history may be missing here. When that is ruled out: SELECT ql3.ql3_confirm_promotion('"
-      << live.system_identifier << "', " << live.timeline << ", method, reason); see docs/dispatch.md for the methods.";
+  hint << "Earlier commits may be missing. After ruling that out, run SELECT ql3.ql3_confirm_promotion('"
+       << live.system_identifier << "', " << live.timeline
+       << ", method, reason); see docs/dispatch.md for the methods.";
   return keep_text(hint.view());
 }
 

@@ -74,7 +74,7 @@ void require_extension_owner(const char* what) {
 void run_utility(const char* sql) {
   call([&] {
     int const code = SPI_execute(sql, false, 0);
-    if (code < 0) elog(ERROR, "grant of ql3 failed: %s", SPI_result_code_string(code));
+    if (code < 0) elog(ERROR, "could not change ql3 privileges: %s", SPI_result_code_string(code));
   });
 }
 

@@ -17,7 +17,7 @@ class extension_script_pause {
 
 Datum run_outside_extension(FunctionCallInfo fcinfo) {
   if (!creating_extension)
-    throw error(sqlstate::not_in_prerequisite_state, "only the script of an extension may call this");
+    throw error(sqlstate::not_in_prerequisite_state, "this function can only be called from an extension script");
   Datum const sql = arguments(fcinfo).datum(0, "statement");
   extension_script_pause const paused;
   call([&] {

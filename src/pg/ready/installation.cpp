@@ -147,7 +147,7 @@ void check_installation(readiness& to) {
   });
   to.run(installation_check, [&] {
     rows const found = installations.run(params());
-    if (found.number(0, 1) == 1) to.good(installation_check, "has its id");
+    if (found.number(0, 1) == 1) to.good(installation_check, "the installation ID exists");
     else to.bad(installation_check, "ql3.installation must hold one row: claims and dispatches require it", reinstall);
   });
 }
@@ -165,8 +165,8 @@ void check_rights(readiness& to) {
        "SELECT ql3.ql3_grant(role, profile, kinds) FROM ql3.granted_profiles JOIN pg_roles ON oid = role gives it "
        "again."},
       {granted_roles_check, "every role with a profile exists",
-       "A dump leaves these grants out. ql3.ql3_grant(role, profile, kinds) writes the present name down; DELETE FROM "
-       "ql3.granted_profiles WHERE role NOT IN (SELECT oid FROM pg_roles) forgets who is gone."}};
+       "A dump omits these grants. ql3.ql3_grant(role, profile, kinds) stores the current name; DELETE FROM "
+       "ql3.granted_profiles WHERE role NOT IN (SELECT oid FROM pg_roles) removes dropped roles."}};
   for (const question& each : checks)
     to.run(each.which, [&] {
       differences seen;
@@ -186,7 +186,7 @@ void check_rights(readiness& to) {
     if (found.empty()) to.good(backup_check, "the owner of the database can dump it");
     else
       to.bad(backup_check,
-             (long_text() << "role " << found.text(0, 1) << " owns the database and may not read the rows of ql3: its "
+             (long_text() << "role " << found.text(0, 1) << " owns the database and cannot read the ql3 tables, so its "
                           << "pg_dump fails")
                  .view(),
              found.text(0, 2));
@@ -258,7 +258,7 @@ void check_ledger(readiness& to) {
     if (seen.none()) to.good(ledger_check, (long_text() << objects << " objects as shipped").view());
     else
       to.bad(only_reads ? ledger_read_check : ledger_check, seen.detail(),
-             "Find out who changed or granted it; ql3_ledger.grant_worker(role) gives what a worker needs.");
+             "Undo the change. Grant worker privileges with ql3_ledger.grant_worker(role).");
   });
 }
 

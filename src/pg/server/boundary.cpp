@@ -17,7 +17,7 @@ ErrorData uncopied_error(int sqlerrcode) noexcept {
   data.output_to_client = true;
   data.sqlerrcode = sqlerrcode;
   if (sqlerrcode == ERRCODE_QUERY_CANCELED) data.funcname = serves_cancels;
-  data.message = const_cast<char*>("out of memory while an error was reported");
+  data.message = const_cast<char*>("out of memory while reporting an error");
   return data;
 }
 

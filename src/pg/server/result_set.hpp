@@ -48,7 +48,7 @@ class result_row {
   result_row& json(const std::optional<std::string_view>& document);
   void into(result_set& set) {
     if (count_ != set.columns())
-      throw error(sqlstate::not_in_prerequisite_state, "a row type of ql3 is of another version than its library",
+      throw error(sqlstate::not_in_prerequisite_state, "a ql3 row type does not match the library version",
                   "ALTER EXTENSION ql3 UPDATE.")
           .named("other_version");
     set.add(values_, nulls_);

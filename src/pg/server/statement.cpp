@@ -74,7 +74,7 @@ Datum rows::datum(int row, int column) const {
     read.value = SPI_getbinval(table_->vals[row], table_->tupdesc, column, &read.null);
     return read;
   });
-  if (found.null) throw error(sqlstate::internal_error, "unexpected null in a row of ql3");
+  if (found.null) throw error(sqlstate::internal_error, "unexpected null value in a ql3 table");
   return found.value;
 }
 
@@ -104,8 +104,9 @@ SPIPlanPtr prepare_kept(const char* sql, int count, Oid* types) {
   MemoryContext const before = CurrentMemoryContext;
   SPIPlanPtr plan = SPI_prepare(sql, count, types);
   MemoryContextSwitchTo(before);
-  if (plan == nullptr) elog(ERROR, "could not prepare a statement of ql3: %s", SPI_result_code_string(SPI_result));
-  if (SPI_keepplan(plan) != 0) elog(ERROR, "could not keep a plan of ql3");
+  if (plan == nullptr)
+    elog(ERROR, "could not prepare an internal ql3 statement: %s", SPI_result_code_string(SPI_result));
+  if (SPI_keepplan(plan) != 0) elog(ERROR, "could not save an internal ql3 plan");
   return plan;
 }
 
@@ -120,7 +121,7 @@ rows run_plan(SPIPlanPtr plan, const params& arguments, long limit, sight seen) 
     int code = SPI_execute_plan(plan, arguments.values(), arguments.nulls(), seen != sight::fresh, limit);
     if (seen == sight::latest) PopActiveSnapshot();
     MemoryContextSwitchTo(before);
-    if (code < 0) elog(ERROR, "statement of ql3 failed: %s", SPI_result_code_string(code));
+    if (code < 0) elog(ERROR, "internal ql3 statement failed: %s", SPI_result_code_string(code));
   });
   return {SPI_tuptable, SPI_processed};
 }

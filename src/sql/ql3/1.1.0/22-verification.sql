@@ -23,7 +23,7 @@ CREATE OR REPLACE FUNCTION ql3.broken_promises()
       FROM ql3.dispatch_tombstones AS t LIMIT 100000)
 
   -- Recovery.
-  SELECT 'control_state', c.kind, c.id, format('state %s with owner, token, times or mark that it must not have or lacks', c.state)
+  SELECT 'control_state', c.kind, c.id, format('state %s is inconsistent with its owner, token, times or mark', c.state)
     FROM controls AS c
    WHERE (CASE c.state
      WHEN 'claimed' THEN c.owner IS NOT NULL AND octet_length(c.token_digest) = 32 AND c.version > 0 AND c.claimed_at IS NOT NULL
@@ -50,7 +50,7 @@ CREATE OR REPLACE FUNCTION ql3.broken_promises()
   UNION ALL
   SELECT 'control_twice', c.kind, c.id, format('%s rows', count(*)) FROM controls AS c GROUP BY c.kind, c.id HAVING count(*) > 1
   UNION ALL
-  SELECT 'claim_without_page', c.kind, c.id, format('claimed by %s until %s, and no page of its token lists it', c.owner, c.expires_at)
+  SELECT 'claim_without_page', c.kind, c.id, format('claimed by %s until %s, but no batch of its token lists it', c.owner, c.expires_at)
     FROM controls AS c
    WHERE c.state = 'claimed' AND c.expires_at > clock_timestamp() AND c.expires_at <= clock_timestamp() + interval '5 min'
      AND NOT EXISTS (
@@ -58,28 +58,28 @@ CREATE OR REPLACE FUNCTION ql3.broken_promises()
         WHERE p.token_digest = c.token_digest AND p.owner = c.owner
           AND EXISTS (SELECT FROM unnest(p.target_kinds, p.target_ids) AS t(kind, id) WHERE t.kind = c.kind AND t.id = c.id))
   UNION ALL
-  SELECT 'page_twice', NULL, NULL, format('%s pages of one token, of %s', count(*), string_agg(DISTINCT p.owner, ', '))
+  SELECT 'page_twice', NULL, NULL, format('%s batches share one token, claimed by %s', count(*), string_agg(DISTINCT p.owner, ', '))
     FROM pages AS p GROUP BY p.token_digest HAVING count(*) > 1
   UNION ALL
-  SELECT 'page_size', NULL, NULL, format('a page of %s asked for %s targets and got %s', p.owner, p.page_size, cardinality(p.target_ids))
+  SELECT 'page_size', NULL, NULL, format('a batch of %s requested %s jobs and got %s', p.owner, p.page_size, cardinality(p.target_ids))
     FROM pages AS p WHERE cardinality(p.target_ids) NOT BETWEEN 1 AND p.page_size OR cardinality(p.target_kinds) <> cardinality(p.target_ids)
   UNION ALL
-  SELECT 'judged_twice', j.kind, j.id, format('version %s, the second time in judgement %s', j.version, j.judgement_id)
+  SELECT 'judged_twice', j.kind, j.id, format('version %s is repeated in history row %s', j.version, j.judgement_id)
     FROM judged AS j WHERE j.version = j.earlier
   UNION ALL
-  SELECT 'history_version', j.kind, j.id, format('version %s after %s, in judgement %s', j.version, j.earlier, j.judgement_id)
+  SELECT 'history_version', j.kind, j.id, format('version %s after %s, in history row %s', j.version, j.earlier, j.judgement_id)
     FROM judged AS j WHERE j.version < j.earlier
   UNION ALL
-  SELECT 'version_below_history', j.kind, j.id, format('judged with version %s, but the target stands at %s', max(j.version), c.version)
+  SELECT 'version_below_history', j.kind, j.id, format('settled at version %s, but the job is at version %s', max(j.version), c.version)
     FROM judged AS j JOIN ql3.run_recovery_controls AS c ON c.kind = j.kind AND c.id = j.id
    WHERE j.version > c.version GROUP BY j.kind, j.id, c.version
   UNION ALL
-  SELECT 'judged_and_claimed', j.kind, j.id, format('version %s was judged and is claimed still', j.version)
+  SELECT 'judged_and_claimed', j.kind, j.id, format('version %s was settled but is still claimed', j.version)
     FROM judged AS j JOIN ql3.run_recovery_controls AS c ON c.kind = j.kind AND c.id = j.id
    WHERE j.version = c.version AND c.state = 'claimed'
   UNION ALL
   -- A target that was pruned: the floor of its kind must lie above every version it had.
-  SELECT 'version_floor', j.kind, j.id, format('judged with version %s and pruned, but the floor of the kind is %s', max(j.version), k.version_floor)
+  SELECT 'version_floor', j.kind, j.id, format('settled at version %s and pruned, but the version floor of the kind is %s', max(j.version), k.version_floor)
     FROM judged AS j LEFT JOIN ql3.recovery_kinds AS k ON k.kind = j.kind
    WHERE j.version > coalesce(k.version_floor, 0)
      AND NOT EXISTS (SELECT FROM ql3.run_recovery_controls AS c WHERE c.kind = j.kind AND c.id = j.id)
@@ -87,70 +87,70 @@ CREATE OR REPLACE FUNCTION ql3.broken_promises()
 
   -- Dispatch.
   UNION ALL
-  SELECT 'dispatch_state', 'dispatch', a.attempt::text, format('%s: state %s, facts say %s', a.name, a.state, a.told)
+  SELECT 'dispatch_state', 'dispatch', a.attempt::text, format('%s: state %s, but the outcomes imply %s', a.name, a.state, a.told)
     FROM attempts AS a WHERE a.state <> 'released' AND a.state <> a.told
   UNION ALL
   SELECT 'dispatch_concluded', 'dispatch', a.attempt::text, format('%s: state %s, concluded at %s', a.name, a.state, a.concluded_at)
     FROM attempts AS a WHERE (a.state = 'claimed') = (a.concluded_at IS NOT NULL)
   UNION ALL
-  SELECT 'two_unreleased', 'dispatch', min(a.attempt::text), format('%s: %s attempts stand for the item', a.request_uid || ' / ' || a.item, count(*))
+  SELECT 'two_unreleased', 'dispatch', min(a.attempt::text), format('%s: %s unreleased attempts exist for the item', a.request_uid || ' / ' || a.item, count(*))
     FROM attempts AS a WHERE a.state <> 'released' GROUP BY a.request_uid, a.item HAVING count(*) > 1
   UNION ALL
-  SELECT 'permit_without_claim', 'dispatch', a.attempt::text, format('%s: permitted, but it has no action, or no time of the permit', a.name)
+  SELECT 'permit_without_claim', 'dispatch', a.attempt::text, format('%s: permitted, but it has no action or no permit time', a.name)
     FROM attempts AS a WHERE a.permitted <> (a.permitted_at IS NOT NULL) OR (a.permitted AND a.action IS NULL)
   UNION ALL
   SELECT 'released_after_permit', 'dispatch', a.attempt::text,
-         format('%s: released although it was permitted and its writer says %s', a.name, coalesce(a.writer_outcome, 'nothing'))
+         format('%s: released although it was permitted and its caller reported %s', a.name, coalesce(a.writer_outcome, 'nothing'))
     FROM attempts AS a WHERE a.state = 'released' AND a.permitted AND a.writer_outcome IS DISTINCT FROM 'not_sent'
   UNION ALL
-  SELECT 'released_unsaid', 'dispatch', a.attempt::text, format('%s: released, and nobody said not_sent', a.name)
+  SELECT 'released_unsaid', 'dispatch', a.attempt::text, format('%s: released without a not_sent outcome', a.name)
     FROM attempts AS a
    WHERE a.state = 'released' AND a.writer_outcome IS DISTINCT FROM 'not_sent' AND a.judged_outcome IS DISTINCT FROM 'not_sent'
   UNION ALL
   SELECT 'judged_after_permit', 'dispatch', a.attempt::text, format('%s: judged not_sent although it was permitted', a.name)
     FROM attempts AS a WHERE a.judged_outcome = 'not_sent' AND a.permitted
   UNION ALL
-  SELECT 'conflict_hidden', 'dispatch', a.attempt::text, format('%s: contradicted is set of state %s, writer %s', a.name, a.state, a.writer_outcome)
+  SELECT 'conflict_hidden', 'dispatch', a.attempt::text, format('%s: contradicted is set in state %s, with caller outcome %s', a.name, a.state, a.writer_outcome)
     FROM attempts AS a
    WHERE a.contradicted AND (a.state = 'released' OR coalesce(a.writer_outcome, 'unknown') IN ('unknown', 'not_sent'))
   UNION ALL
   SELECT 'judgement_lost', 'dispatch', a.attempt::text,
-         format('%s: concluded %s in judgement %s, but the attempt says %s', a.name, j.verdict, j.judgement_id, coalesce(a.judged_outcome, 'nothing'))
+         format('%s: concluded %s in history row %s, but the attempt has %s', a.name, j.verdict, j.judgement_id, coalesce(a.judged_outcome, 'nothing'))
     FROM judged AS j JOIN attempts AS a ON a.attempt::text = j.id
    WHERE j.kind = 'dispatch' AND j.result = 'concluded' AND a.judged_outcome IS DISTINCT FROM j.verdict
   UNION ALL
-  SELECT 'lineage_missing', 'dispatch', a.attempt::text, format('%s: no row tells which database wrote it', a.name)
+  SELECT 'lineage_missing', 'dispatch', a.attempt::text, format('%s: its lineage is not recorded', a.name)
     FROM attempts AS a WHERE NOT EXISTS (SELECT FROM ql3.dispatch_lineage AS l WHERE l.lineage = a.lineage)
   UNION ALL
-  SELECT 'lineage_missing', NULL, f.confirmation::text, 'a confirmation speaks of a lineage that is not there'
+  SELECT 'lineage_missing', NULL, f.confirmation::text, 'a confirmation refers to a missing lineage'
     FROM ql3.dispatch_confirmations AS f
    WHERE EXISTS (SELECT FROM unnest(f.covered || f.lineage) AS u(lineage)
                   WHERE NOT EXISTS (SELECT FROM ql3.dispatch_lineage AS l WHERE l.lineage = u.lineage))
   UNION ALL
-  SELECT 'tombstone_state', 'dispatch', t.attempt::text, format('tombstone: state %s, facts say %s', t.state, t.told)
+  SELECT 'tombstone_state', 'dispatch', t.attempt::text, format('tombstone: state %s, but the outcomes imply %s', t.state, t.told)
     FROM tombstones AS t
    WHERE CASE WHEN t.state = 'released' THEN (t.permitted AND t.writer_outcome IS DISTINCT FROM 'not_sent')
                 OR (t.writer_outcome IS DISTINCT FROM 'not_sent' AND t.judged_outcome IS DISTINCT FROM 'not_sent')
               ELSE t.state <> t.told END
   UNION ALL
   SELECT 'tombstone_conflict', 'dispatch', t.attempt::text,
-         CASE WHEN t.request_uid IS NULL OR t.item IS NULL THEN 'its facts disagree, and nothing says of which item'
-              ELSE format('%s / %s: it names an item that is not the one of its digests', t.request_uid, t.item) END
+         CASE WHEN t.request_uid IS NULL OR t.item IS NULL THEN 'its outcomes conflict, but its item is not recorded'
+              ELSE format('%s / %s: its item does not match its digests', t.request_uid, t.item) END
     FROM tombstones AS t
    WHERE CASE WHEN t.request_uid IS NULL OR t.item IS NULL THEN t.disagrees
               ELSE t.item_digest <> sha256(int8send(octet_length(t.request_uid)) || convert_to(t.request_uid, getdatabaseencoding())
                                            || int8send(octet_length(t.item)) || convert_to(t.item, getdatabaseencoding())) END
   UNION ALL
-  SELECT 'tombstone_rival', 'dispatch', a.attempt::text, format('%s: it stands beside attempt %s, which is pruned', a.name, t.attempt_no)
+  SELECT 'tombstone_rival', 'dispatch', a.attempt::text, format('%s: its item also has the pruned attempt %s', a.name, t.attempt_no)
     FROM attempts AS a JOIN tombstones AS t
       ON t.item_digest = sha256(int8send(octet_length(a.request_uid)) || convert_to(a.request_uid, getdatabaseencoding())
                                 || int8send(octet_length(a.item)) || convert_to(a.item, getdatabaseencoding()))
    WHERE a.attempt_no > 1 AND a.state <> 'released' AND t.state <> 'released'
   UNION ALL
-  SELECT 'tombstone_twice', 'dispatch', min(t.attempt::text), format('%s pruned attempts stand for one item', count(*))
+  SELECT 'tombstone_twice', 'dispatch', min(t.attempt::text), format('%s pruned attempts exist for one item', count(*))
     FROM tombstones AS t WHERE t.state <> 'released' GROUP BY t.request_digest, t.item_digest HAVING count(*) > 1
   UNION ALL
-  SELECT 'tombstone_and_attempt', 'dispatch', t.attempt::text, 'pruned, and there still'
+  SELECT 'tombstone_and_attempt', 'dispatch', t.attempt::text, 'pruned, but still present'
     FROM tombstones AS t WHERE EXISTS (SELECT FROM ql3.dispatches AS d WHERE d.attempt = t.attempt)
 
   -- Operators' acts: edited, added, removed, or cut off before the first.
@@ -158,7 +158,7 @@ CREATE OR REPLACE FUNCTION ql3.broken_promises()
   SELECT 'audit_chain', a.kind, a.id, format('event %s was edited, or the one before it is gone', a.event_id)
     FROM ql3.audit AS a WHERE NOT a.sound AND a.event_id > (SELECT max(e.event_id) - 100000 FROM ql3.audit_events AS e)
   UNION ALL
-  SELECT 'later_protocol', NULL, NULL, format('table %s has rows of a later ql3', p.name)
+  SELECT 'later_protocol', NULL, NULL, format('table %s has rows written by a later version of ql3', p.name)
     FROM (SELECT 'run_recovery_controls', max(protocol) FROM controls UNION ALL SELECT 'recovery_pages', max(protocol) FROM pages
           UNION ALL SELECT 'dispatches', max(protocol) FROM attempts
           UNION ALL SELECT 'dispatch_tombstones', max(protocol) FROM tombstones) AS p(name, protocol)

@@ -38,3 +38,18 @@ COMMENT ON VIEW ql3_ledger.lost_runs IS
   'The source of kind run: runs whose open attempt has an expired lease. id is the run, and run_id is the attempt.';
 
 COMMENT ON TABLE ql3_ledger.run_attempts IS 'One row per attempt, with its worker, start time and execution lease.';
+
+COMMENT ON FUNCTION ql3_ledger.add_event IS
+  'Internal: appends an event while the run is locked. Does nothing if the deduplication key exists.';
+COMMENT ON FUNCTION ql3_ledger.guard_attempt IS
+  'Trigger: increments the revision of an attempt, and rejects a status change after the attempt has ended.';
+COMMENT ON COLUMN ql3_ledger.runs.created_at IS 'When the run was created.';
+COMMENT ON COLUMN ql3_ledger.run_attempts.attempt_id IS 'A random UUID that the worker generates.';
+COMMENT ON COLUMN ql3_ledger.run_attempts.created_at IS 'When the attempt was created.';
+COMMENT ON COLUMN ql3_ledger.run_attempts.process_start IS 'Distinguishes this process from a later one with the same PID.';
+COMMENT ON COLUMN ql3_ledger.run_attempts.revision IS 'Incremented by every change to the row.';
+COMMENT ON COLUMN ql3_ledger.run_events.attempt_id IS 'The attempt that the event refers to, if any.';
+COMMENT ON COLUMN ql3_ledger.run_events.dedupe_key IS 'Deduplication key, unique within the run.';
+COMMENT ON COLUMN ql3_ledger.run_events.facts IS 'Details of the event.';
+COMMENT ON INDEX ql3_ledger.run_attempts_lost_attempts IS 'Supports ordered scans of lost_attempts.';
+COMMENT ON INDEX ql3_ledger.run_attempts_lost_runs IS 'Supports ordered scans of lost_runs.';
