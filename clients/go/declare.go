@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"reflect"
 	"sync"
 )
 
@@ -71,15 +73,30 @@ func declarationsIn(err error) (found []*declaration) {
 	case *declaration:
 		return []*declaration{node}
 	case interface{ Unwrap() []error }:
-		for _, branch := range node.Unwrap() {
-			found = append(found, declarationsIn(branch)...)
-		}
-		return found
+		return declarationsInAll(node.Unwrap(), reflect.TypeOf(err) != annotatedError)
 	case interface{ As(any) bool }: // multi-error packages that predate errors.Join
+		if list, ok := err.(interface{ WrappedErrors() []error }); ok {
+			return declarationsInAll(list.WrappedErrors(), true)
+		}
 		var d *declaration
 		if node.As(&d) {
 			found = append(found, d)
 		}
 	}
 	return append(found, declarationsIn(errors.Unwrap(err))...)
+}
+
+// fmt.Errorf with several %w verbs describes one failure, typically with a sentinel error.
+var annotatedError = reflect.TypeOf(fmt.Errorf("%w: %w", errNoConnection, errNoConnection))
+
+// Among separate failures, such as the tries of a retry loop, an undeclared one may have had an effect.
+func declarationsInAll(branches []error, separate bool) (found []*declaration) {
+	for _, branch := range branches {
+		declared := declarationsIn(branch)
+		if separate && branch != nil && len(declared) == 0 {
+			found = append(found, &declaration{branch, "unknown"})
+		}
+		found = append(found, declared...)
+	}
+	return found
 }
