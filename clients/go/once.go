@@ -70,9 +70,6 @@ type Result struct {
 	Status  Status
 	Outcome string
 	Detail  string
-	// Omitted is set if a repeat cannot return the action's result: "too_large" (see [MaxResultBytes]), "not_json",
-	// "truncated", "unavailable" or "wrong_type".
-	Omitted string
 }
 
 var writerName = sync.OnceValue(func() string {
@@ -87,6 +84,8 @@ var writerName = sync.OnceValue(func() string {
 // waited for all the same. An outcome that it declares is stored if the database answers within moments; if not, Once returns and
 // storing goes on while the process lives. Otherwise the attempt is left for ql3 supervise to observe, as after a panic.
 //
+// If the action's string could not be stored, the Detail of a repeat is "ql3:omitted:" and the reason. See [JSONResult].
+//
 // Each statement borrows a connection from db, and none is held while the action runs. A pooler in transaction mode may be
 // in between.
 func Once(ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (detail string, err error)) (Result, error) {
@@ -99,17 +98,20 @@ func Once(ctx context.Context, db *pgxpool.Pool, request Request, action func(co
 		return encodeText(returned), err
 	})
 	result.Detail = cmp.Or(returned, result.Detail) // The first caller also gets a result that is too large to store.
-	return result, err
+	if result.Detail == "" && result.Omitted != "" && result.Omitted != "unavailable" {
+		result.Detail = omittedPrefix + result.Omitted
+	}
+	return result.Result, err
 }
 
 // dispatch runs the protocol. The action returns an encoded result; stored is the encoded result of an earlier call.
-func dispatch(ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (string, error)) (result Result, stored string, err error) {
+func dispatch(ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (string, error)) (result JSONResult, stored string, err error) {
 	a, err := newAttempt(ctx, db, request)
-	result = Result{Status: StatusNotSent}
+	result.Status = StatusNotSent
 	if err == nil {
 		result, stored, err = a.run(ctx, action)
 	}
-	result, err = request.finish(result, err)
+	result.Result, err = request.finish(result.Result, err)
 	return result, stored, err
 }
 
@@ -128,14 +130,14 @@ func newAttempt(ctx context.Context, db *pgxpool.Pool, request Request) (a attem
 	return a, err
 }
 
-func (a attempt) run(ctx context.Context, action func(context.Context) (string, error)) (result Result, stored string, err error) {
+func (a attempt) run(ctx context.Context, action func(context.Context) (string, error)) (result JSONResult, stored string, err error) {
 	asking, cancel := context.WithTimeout(ctx, a.Deadline)
 	defer cancel()
 	for try := 0; ; try++ {
 		a.token, a.permit = newID(), newID()
 		v, err := a.claim(asking)
 		if err == nil && v.name != "recorded" {
-			if result = v.result(); result.Status == StatusDoneBefore {
+			if result.Result = v.result(); result.Status == StatusDoneBefore {
 				result, stored = a.replay(asking, result)
 			}
 			return result, stored, nil
@@ -147,23 +149,23 @@ func (a attempt) run(ctx context.Context, action func(context.Context) (string, 
 			}
 		}
 		if refused(err) || !pause(asking, try) {
-			return Result{Status: StatusNotSent}, "", err
+			return JSONResult{Result: Result{Status: StatusNotSent}}, "", err
 		}
 	}
 }
 
 // act makes the call. Only this function does, and it is reached with a fresh permission only.
-func (a attempt) act(ctx context.Context, action func(context.Context) (string, error)) (Result, error) {
+func (a attempt) act(ctx context.Context, action func(context.Context) (string, error)) (JSONResult, error) {
 	ctx, scope := newScope(ctx)
 	detail, err := a.extending(ctx, action)
-	result := Result{Status: StatusDone, Outcome: "succeeded"}
+	result := JSONResult{Result: Result{Status: StatusDone, Outcome: "succeeded"}}
 	if err == nil {
 		result.Detail, result.Omitted = decodeText(detail)
 		a.warnIfOmitted(ctx, result)
 	} else {
 		outcome := scope.outcomeOf(err)
 		detail = err.Error()
-		result = Result{Status: Status(outcome), Outcome: outcome, Detail: detail}
+		result.Result = Result{Status: Status(outcome), Outcome: outcome, Detail: detail}
 	}
 	if result.Status == StatusUnknown && ctx.Err() != nil { // what was cancelled here may still go on outside: nobody is told to look yet
 		return result, err

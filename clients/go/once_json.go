@@ -10,15 +10,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+// JSONResult is the [Result] of [OnceJSON].
+type JSONResult struct {
+	Result
+	// Omitted is set if a repeat cannot return the action's value: "too_large" (see [MaxResultBytes]), "not_json",
+	// "truncated", "unavailable" or "wrong_type".
+	Omitted string
+}
+
 // OnceJSON is [Once] for an action that returns a value. The value is stored as JSON, and a repeat decodes it into T.
-// If a repeat cannot return the value, it is zero and Result.Omitted says why; the error is still nil.
+// If a repeat cannot return the value, it is zero and JSONResult.Omitted says why; the error is still nil.
 //
 // A channel, function or iterator stands for unfinished work, and is never stored as a success.
-func OnceJSON[T any](ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (T, error)) (T, Result, error) {
+func OnceJSON[T any](ctx context.Context, db *pgxpool.Pool, request Request, action func(context.Context) (T, error)) (T, JSONResult, error) {
 	var value T
 	if isDeferred(reflect.TypeFor[T]()) {
 		result, err := request.finish(Result{Status: StatusNotSent}, fmt.Errorf("%T stands for unfinished work", value))
-		return value, result, err
+		return value, JSONResult{Result: result}, err
 	}
 	result, stored, err := dispatch(ctx, db, request, func(ctx context.Context) (string, error) {
 		var err error

@@ -108,12 +108,14 @@ func TestStoredText(t *testing.T) {
 	} {
 		request := newRequest()
 		first, _ := Once(t.Context(), pool, request, returning(text, nil))
-		expect(t, first, Result{StatusDone, "succeeded", text, omitted})
+		expect(t, first, Result{StatusDone, "succeeded", text})
 		if omitted != "" {
-			text = ""
+			text = "ql3:omitted:" + omitted
 		}
 		again, _ := Once(t.Context(), pool, request, returning("again", nil))
-		expect(t, again, Result{StatusDoneBefore, "succeeded", text, omitted})
+		expect(t, again, Result{StatusDoneBefore, "succeeded", text})
+		_, flagged, _ := OnceJSON(t.Context(), pool, request, returning("again", nil))
+		expect(t, flagged.Omitted, omitted)
 	}
 }
 

@@ -34,7 +34,7 @@ func (v verdict) result() Result {
 }
 
 // replay adds what was stored with an earlier outcome, and also returns it undecoded.
-func (a attempt) replay(ctx context.Context, result Result) (Result, string) {
+func (a attempt) replay(ctx context.Context, result JSONResult) (JSONResult, string) {
 	var stored, isResult string
 	for try := 0; ; try++ {
 		err := a.ask(ctx, answerLimit, []*string{&stored, &isResult}, observe, a.UID, a.Item)
@@ -55,7 +55,7 @@ func (a attempt) replay(ctx context.Context, result Result) (Result, string) {
 	return result, stored
 }
 
-func (a attempt) warnIfOmitted(ctx context.Context, result Result) {
+func (a attempt) warnIfOmitted(ctx context.Context, result JSONResult) {
 	if result.Omitted != "" {
 		slog.WarnContext(ctx, "ql3: the result is not stored whole", "request", a.UID, "item", a.Item, "reason", result.Omitted)
 	}

@@ -66,7 +66,7 @@ def once(
         configured = functools.partial(once, connect, action=action, failed_on=failed_on, observe_after=observe_after, deadline=deadline)
         return Decorator(configured, request, item, arguments)
     try:
-        _check_failed_on(failed_on)
+        failed_on = _exception_classes(failed_on)
         is_async = is_async_action(run)
         database = resolve(connect)
         if isinstance(database, AsyncPooled) and not is_async:
@@ -78,8 +78,10 @@ def once(
     return call.run_async(run) if is_async else call.run(run)
 
 
-def _check_failed_on(failed_on: Errors) -> None:
+def _exception_classes(failed_on: Any) -> Errors:
+    classes: Errors = tuple(failed_on) if isinstance(failed_on, (list, set, frozenset)) else failed_on or ()
     try:
-        isinstance(None, failed_on)
+        isinstance(None, classes)
     except TypeError:
         raise TypeError("failed_on must be a tuple of exception classes") from None
+    return classes

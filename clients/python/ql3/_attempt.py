@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, Optional
 from ._background import clock, log
 from ._database.query import REPLY_TIMEOUT, Query, is_bad_text, is_database_error, is_transient
 from ._encoding import decode_result, encode_arguments, encode_result
-from ._result import Result
+from ._result import Result, with_omission
 from ._steps import Steps, retry
 
 CLAIM = "SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)"
@@ -131,11 +131,11 @@ class Attempt:
         if state != "succeeded":
             return Result("done_before", state, detail)
         if is_result != "t":
-            return Result("done_before", state, detail, omitted="unavailable")
+            return with_omission(Result("done_before", state, detail), "unavailable")
         value, omitted = decode_result(detail, int(size or 0))
         if omitted and omitted != "unavailable":
             log.warning("%s succeeded before, but its result was not stored whole: %s", self.key, omitted)
-        return Result("done_before", state, value if isinstance(value, str) else None, None if omitted else value, omitted)
+        return with_omission(Result("done_before", state, value if isinstance(value, str) else None, None if omitted else value), omitted)
 
     def heartbeat(self) -> Optional[Query]:
         if (ids := self.ids) is None:

@@ -26,7 +26,10 @@ class Result(Generic[T]):
     outcome: Optional[str] = None
     detail: Optional[str] = None
     value: Optional[T] = None
-    omitted: Optional[str] = None
+
+    @property
+    def omitted(self) -> Optional[str]:
+        return vars(self).get("omitted")
 
     @property
     def status(self) -> Status:
@@ -36,3 +39,10 @@ class Result(Generic[T]):
     def succeeded(self) -> bool:
         """Whether the action succeeded, now or before."""
         return self.outcome == "succeeded"
+
+
+def with_omission(result: Result[T], reason: Optional[str]) -> Result[T]:
+    """`omitted` is not a field, because programs compare and unpack results by the four fields of version 1.0.0."""
+    if reason:
+        vars(result)["omitted"] = reason
+    return result
