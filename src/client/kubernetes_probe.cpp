@@ -8,12 +8,12 @@
 
 namespace ql3 {
 
-KubernetesProbe::KubernetesProbe(KubernetesOptions options) {
+KubernetesProbe::KubernetesProbe(KubernetesOptions options, bool all_workers) {
   auto cluster = kube::open_cluster(
       {std::move(options.server), std::move(options.ca_file), std::move(options.token_file)}, {});
   auto pods = kube::make_probe(std::move(cluster),
                                kube::parse_scopes(options.name_space + '/' + options.container),
-                               options.all_workers);
+                               all_workers);
   probe_ = std::make_shared<EmbeddedProbe>(combine_probes(nullptr, std::move(pods)));
 }
 

@@ -21,8 +21,6 @@ struct KubernetesOptions {
   std::string server;
   std::string ca_file;
   std::string token_file;
-  // Asserts that every worker is a pod of these namespaces, so that absence needs no sighting.
-  bool all_workers = false;
 };
 
 // Watches the pods of its namespaces on background threads; docs/probes.md has the rules. It keeps
@@ -30,7 +28,9 @@ struct KubernetesOptions {
 class QL3_API KubernetesProbe final : public Probe {
  public:
   // std::invalid_argument when there is no server to ask, or a file cannot be read.
-  explicit KubernetesProbe(KubernetesOptions options = {});
+  // `all_workers` asserts that every worker is a pod of these namespaces, so that absence needs no
+  // sighting.
+  explicit KubernetesProbe(KubernetesOptions options = {}, bool all_workers = false);
 
   std::string identity() const override { return "kubernetes"; }
   ProbeAnswer judge(const Target& target, const ProbeCall& call) override;

@@ -17,6 +17,11 @@ class PageSize : public std::optional<int> {
   // Keeps std::optional<int> from using that conversion, so a copy of an unset size stays unset.
   explicit operator int() const = delete;
 
+  constexpr PageSize& operator+=(int n) { return *this = value_or(initial) + n; }
+  constexpr PageSize& operator-=(int n) { return *this = value_or(initial) - n; }
+  constexpr PageSize& operator*=(int n) { return *this = value_or(initial) * n; }
+  constexpr PageSize& operator/=(int n) { return *this = value_or(initial) / n; }
+
  private:
   static constexpr int initial = 16;
 };

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/bindings.hpp"
 #include "client/candidates.hpp"
 #include "client/claims.hpp"
 #include "client/clock.hpp"
@@ -87,6 +88,15 @@ struct TargetReport {
   std::string note;
   // Of a fenced one: our own clock said that the claim is over, and nothing was sent.
   bool late = false;
+
+  // For structured bindings.
+  static constexpr auto released_members(auto& self) {
+    return std::tie(self.kind, self.id, self.verdict, self.end, self.listed, self.note, self.late);
+  }
+  template <std::size_t index, bindings::RefersTo<TargetReport> Self>
+  friend constexpr auto&& get(Self&& self) {
+    return bindings::member<index>(std::forward<Self>(self));
+  }
 };
 
 struct PassReport {
@@ -157,3 +167,10 @@ class QL3_API RecoverySupervisor {
 };
 
 }  // namespace ql3
+
+template <>
+struct std::tuple_size<ql3::TargetReport>
+    : std::tuple_size<ql3::bindings::Members<ql3::TargetReport>> {};
+template <std::size_t index>
+struct std::tuple_element<index, ql3::TargetReport>
+    : ql3::bindings::Element<index, ql3::TargetReport> {};

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <ql3/kubernetes_probe.hpp>
 #include <ql3/pg_claim_store.hpp>
 #include <ql3/supervisor.hpp>
 
@@ -17,7 +18,8 @@ constexpr bool page_size_is_int_and_optional() {
   decltype(SupervisorOptions::page_size) size = {};
   const int initial = size;
   const std::optional<int> unset = size;
-  size = 4;
+  size = 2;
+  size *= 2;
   const bool is_set = size && *size == 4 && size == 4 && size * 2 == 8;
   size = unset;
   const bool is_unset = !size && size == std::nullopt;
@@ -27,6 +29,19 @@ constexpr bool page_size_is_int_and_optional() {
 
 static_assert(page_size_is_int_and_optional());
 static_assert(state_after(disposition::manual) == state::manual);
+
+// Structured bindings compile only while a struct keeps its released number of members.
+bool structs_decompose() {
+  TargetReport report{"job", "7", "running", TargetEnd::retry, true, "note", false};
+  auto& [kind, id, word, end, listed, note, late] = report;
+  end = TargetEnd::manual;
+  const auto [kind2, id2, word2, end2, listed2, note2, late2] = report;
+  auto [kind3, id3, word3, end3, listed3, note3, late3] = TargetReport{};
+  const auto [verdict, why, reason, evidence, host] = ProbeAnswer{};
+  const auto [name_space, container, server, ca_file, token_file] = KubernetesOptions{};
+  return kind == "job" && id == "7" && word == "running" && listed && note == "note" && !late &&
+         end2 == TargetEnd::manual && end3 == TargetEnd::left && host.empty() && server.empty();
+}
 
 class SingleClaimStore final : public ClaimStore {
  public:
@@ -70,6 +85,7 @@ class ProbeByName final : public Probe {
 
 int main(int argc, char** argv) {
   if (argc != 2) return 2;
+  if (!structs_decompose()) return 1;
   ConnectionOptions connection;
   connection.dsn = argv[1];
   SingleClaimStore claims(connection);
