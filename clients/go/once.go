@@ -172,7 +172,7 @@ func (a attempt) act(ctx context.Context, action func(context.Context) (string, 
 	}
 	if late := a.keep(ctx, result.Outcome, detail); late != nil {
 		result.Status = StatusUnknown
-		return result, fmt.Errorf("%s, and the database does not know it yet: %w", result.Outcome, errors.Join(err, late))
+		return result, fmt.Errorf("%s, but this outcome is not stored yet: %w", result.Outcome, errors.Join(err, late))
 	}
 	return result, err
 }

@@ -65,7 +65,7 @@ const std::vector<Rude> all = {
      [](auto&&...) {
        return ProbeAnswer{Verdict::succeeded, Why::none, {}, {}};
      },
-     "a verdict on a dispatch"},
+     "applies only to a dispatch"},
     {"no-json", [](auto&&...) { return with_evidence("nobody there"); }, "not valid JSON"},
     {"no-object", [](auto&&...) { return with_evidence("[1]"); }, "not a JSON object"},
     {"nul", [](auto&&...) { return with_evidence(R"({"a":"\u0000"})"); }, "NUL character"},

@@ -57,7 +57,7 @@ Decision decide(const ProbeAnswer& answer, int failure_count) {
       break;
     case Verdict::succeeded:
     case Verdict::failed:
-      decision.note = unknown_note(no_answer("it is a verdict on a dispatch"));
+      decision.note = unknown_note(no_answer("this verdict applies only to a dispatch"));
       break;
   }
   return decision;
@@ -77,7 +77,7 @@ std::optional<Decision> decide_unprobed(const Target& target) {
 
 Decision decide_dispatch(const ProbeAnswer& answer, int failure_count) {
   if (answer.verdict == Verdict::not_running) {
-    return decide(no_answer("not_running is no verdict on a dispatch"), failure_count);
+    return decide(no_answer("not_running is not a valid verdict for a dispatch"), failure_count);
   }
   // Verdict and note of the words they share are those of every kind.
   Decision decision = decide(answer, failure_count);

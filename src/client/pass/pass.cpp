@@ -146,7 +146,7 @@ bool Pass::ask(const Group& group, std::size_t first, std::size_t count) {
     case Ending::timed_out:
       why = fmt::format("no answer within {}", to_text(probe.timeout()));
       break;
-    case Ending::lost: why = "stopped: the claim is lost or has reached its longest hold"; break;
+    case Ending::lost: why = "stopped: the claim was lost or has reached max_hold"; break;
     case Ending::late: why = "stopped: the claim could not be renewed in time"; break;
     case Ending::cancelled: break;
   }
@@ -162,9 +162,9 @@ bool Pass::ask(const Group& group, std::size_t first, std::size_t count) {
   }
   if (!is_back) {
     tools_.probes.leave_behind(group.kind);
-    tell(tools_.listener, Level::warning,
-         fmt::format("the probe of kind {} ignores its cancellation and is left behind",
-                     group.kind));
+    tell(
+        tools_.listener, Level::warning,
+        fmt::format("the probe of kind {} ignored its cancellation and was abandoned", group.kind));
     return false;
   }
   return ending == Ending::answered && probe.ended() != Asked::broken;
@@ -269,7 +269,7 @@ void Pass::give_back_waiting() {
     if (reports_[at].verdict.empty()) reports_[at].note = "not judged";
     if (held_.deadline(at) <= now) {
       reports_[at].late = true;
-      end(at, TargetEnd::fenced, reports_[at].note + ": the claim is over");
+      end(at, TargetEnd::fenced, reports_[at].note + ": the claim has expired");
       continue;
     }
     positions.push_back(at);
@@ -300,7 +300,7 @@ void Pass::give_back_waiting() {
       }
       if (!error_) error_ = error;
       for (const std::size_t at : positions) {
-        end(at, TargetEnd::left, reports_[at].note + ", and could not be given back");
+        end(at, TargetEnd::left, reports_[at].note + ", and its claim could not be released");
       }
       return;
     }
