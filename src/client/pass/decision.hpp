@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "client/probe.hpp"
+#include "core/parking.hpp"
 #include "core/state.hpp"
 
 namespace ql3 {
@@ -21,12 +22,6 @@ struct Decision {
   std::string note;        // clean UTF-8 of at most 2 KiB
   std::string next_owner;  // of a retry: who looks next; empty is anybody
 };
-
-// After this many failures an answer goes to a person. Evidence that contradicts itself does not
-// get better by waiting; a worker that has not registered yet has some ten minutes for it,
-// because the server doubles the delay each time.
-inline constexpr int conflicting_retries = 3;
-inline constexpr int unverifiable_retries = 10;
 
 // What an answer leads to:
 //   running                          retry, noted "running: …" and so not counted as a failure
