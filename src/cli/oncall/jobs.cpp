@@ -26,7 +26,7 @@ WorkerLabel label_worker(const std::string& identity) {
 std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   // Only the client parses worker names, so with a host it also does the paging.
   Parameter max_rows;
-  if (filter.limit && !filter.host) max_rows = std::to_string(filter.offset + *filter.limit);
+  if (filter.limit && !filter.host) max_rows = std::to_string(*filter.limit);
   std::size_t to_skip = filter.host ? filter.offset : 0;
   const std::string host = normalized_host(filter.host.value_or(""));
   Parameter search = filter.search;
@@ -37,8 +37,8 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   const std::vector<Row> rows = fetch(
       connection,
       fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force"
-                  " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer)"
-                  " OFFSET $6::bigint",
+                  " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
+                  " $6::integer)",
                   age_of("checked_at"), age_of("lost_at")),
       {filter.kind, filter.id, filter.state, search, max_rows,
        std::to_string(filter.offset - to_skip)});

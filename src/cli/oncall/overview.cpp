@@ -95,25 +95,14 @@ void read_job_groups(Connection& connection, Overview& overview) {
   }
 }
 
-// ql3 watch does not mirror healthy jobs, but counts them. Reading a relation can run its owner's
-// code, so the owner must be a role that the caller trusts anyway.
 void add_unmirrored_jobs(Connection& connection, Overview& overview) {
-  const char* const find_trusted =
-      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n,"
-      " pg_catalog.pg_extension AS e WHERE n.oid = c.relnamespace AND n.nspname = 'ql3_watch'"
-      " AND c.relname = 'unmirrored_jobs' AND e.extname = 'ql3' AND n.nspowner = c.relowner"
-      " AND pg_catalog.has_schema_privilege(n.oid, 'USAGE')"
-      " AND pg_catalog.has_table_privilege(c.oid, 'SELECT')"
-      " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
-      " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
-  if (fetch(connection, find_trusted).empty()) return;
   constexpr std::int64_t current_for_seconds = 30;
-  for (const Row& row : fetch(connection, "SELECT kind, jobs, " + age_of("counted_at") +
-                                              " FROM ql3_watch.unmirrored_jobs")) {
+  for (const Row& row : read_unmirrored_jobs(connection)) {
     if (!overview.kinds.contains(row[0])) continue;
     KindCounts& counts = overview.kinds.at(row[0]);
     const bool current = counts.supervised && row.has(2) && row.number(2) < current_for_seconds;
     counts.jobs[current ? "alive" : "unchecked"] += row.number(1);
+    counts.unmirrored = row.number(1);
     if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
     overview.notes.push_back(row[0] + ": ql3 watch counts healthy jobs, but does not list them");
   }
@@ -162,26 +151,49 @@ std::string KindCounts::count_text(const std::string& state) const {
 }
 
 std::string Overview::headline() const {
-  if (problems.empty()) return "All clear";
-  if (problems.size() == 1) return "1 item needs attention";
+  if (problems.empty()) return more_problems ? "No problem among the oldest jobs" : "All clear";
+  if (problems.size() == 1 && !more_problems) return "1 item needs attention";
   return fmt::format("{}{} items need attention", problems.size(), more_problems ? "+" : "");
 }
 
-Overview read_overview(Connection& connection) {
+// Reading a relation can run its owner's code, so the owner must be a role that the caller trusts
+// anyway.
+std::vector<Row> read_unmirrored_jobs(Connection& connection) {
+  const char* const find_trusted =
+      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n,"
+      " pg_catalog.pg_extension AS e WHERE n.oid = c.relnamespace AND n.nspname = 'ql3_watch'"
+      " AND c.relname = 'unmirrored_jobs' AND e.extname = 'ql3' AND n.nspowner = c.relowner"
+      " AND pg_catalog.has_schema_privilege(n.oid, 'USAGE')"
+      " AND pg_catalog.has_table_privilege(c.oid, 'SELECT')"
+      " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
+      " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
+  if (fetch(connection, find_trusted).empty()) return {};
+  return fetch(connection,
+               "SELECT kind, jobs, " + age_of("counted_at") + " FROM ql3_watch.unmirrored_jobs");
+}
+
+Overview read_job_overview(Connection& connection) {
   Overview overview;
   read_job_groups(connection, overview);
   add_unmirrored_jobs(connection, overview);
+  return overview;
+}
+
+Overview read_overview(Connection& connection) {
+  Overview overview = read_job_overview(connection);
   read_dispatch_problems(connection, overview);
   std::stable_sort(overview.problems.begin(), overview.problems.end(),
                    [](const Problem& a, const Problem& b) {
                      return std::tie(a.scope, b.count) < std::tie(b.scope, a.count);
                    });
   for (const auto& [kind, counts] : overview.kinds) {
+    overview.more_problems |= counts.capped;
     if (counts.capped)
       overview.notes.push_back(kind + ": counts are capped; only the oldest jobs were read");
     if (counts.tagged > 0 && counts.untagged > 0) {
-      overview.notes.push_back(fmt::format("{}: {} without a known ql3 run tag, {} with one", kind,
-                                           counted(counts.untagged, "running job"), counts.tagged));
+      overview.notes.push_back(fmt::format("{}: {}{} without a known ql3 run tag", kind,
+                                           counts.unmirrored > 0 ? "at least " : "",
+                                           counted(counts.untagged, "running job")));
     }
   }
   return overview;

@@ -12,6 +12,7 @@ struct KindCounts {
   Seconds oldest_check;                      // among live jobs
   std::int64_t tagged = 0;
   std::int64_t untagged = 0;
+  std::int64_t unmirrored = 0;  // in neither of the two counts above
   bool supervised = false;
   bool paused = false;
   bool unreadable = false;
@@ -49,5 +50,10 @@ struct Overview {
 };
 
 Overview read_overview(Connection& connection);
+// The part about jobs, without dispatches.
+Overview read_job_overview(Connection& connection);
+
+// The healthy jobs that ql3 watch counts but does not list, as rows of kind, jobs and age.
+std::vector<Row> read_unmirrored_jobs(Connection& connection);
 
 }  // namespace ql3::cli::oncall

@@ -20,7 +20,7 @@ const char* job_range_condition(const source_plans& plans, job_range range) {
   return "s.lost_at = $1 AND s.id::pg_catalog.text = $2";
 }
 
-// Grouping comes first, so that the key is built once per worker.
+// One row per worker, so that neither the key nor a result tuple is built for each job.
 const char* job_batch_query(const source_plans& plans, const source& from, job_range range) {
   const char* const condition =
       psprintf("%s AND pg_catalog.octet_length(s.id::pg_catalog.text) BETWEEN 1 AND %d AND s.run_id IS NOT NULL",
@@ -28,27 +28,58 @@ const char* job_batch_query(const source_plans& plans, const source& from, job_r
   survey_text const text =
       survey_text_of(plans, from, condition, ", s.run_id::pg_catalog.text, s.status::pg_catalog.text");
   return psprintf(
-      "SELECT g.worker, pg_catalog.unnest(g.ids), pg_catalog.unnest(g.runs), pg_catalog.unnest(g.statuses),"
-      "       pg_catalog.unnest(g.lost_ats), pg_catalog.unnest(g.starts), pg_catalog.unnest(g.positions)"
-      "  FROM (SELECT %s AS worker, pg_catalog.array_agg(b.id::pg_catalog.text) AS ids,"
-      "               pg_catalog.array_agg(b.run_id) AS runs, pg_catalog.array_agg(b.status) AS statuses,"
-      "               pg_catalog.array_agg(b.lost_at) AS lost_ats, pg_catalog.array_agg(b.started) AS starts,"
-      "               pg_catalog.array_agg(b.nth) AS positions"
-      "          FROM (SELECT o.*, pg_catalog.row_number() OVER (ROWS UNBOUNDED PRECEDING) AS nth FROM (%s) AS o) AS b"
-      "         GROUP BY %s OFFSET 0) AS g",
+      "SELECT %s, pg_catalog.array_agg(b.id::pg_catalog.text), pg_catalog.array_agg(b.run_id),"
+      "       pg_catalog.array_agg(b.status), pg_catalog.array_agg(b.lost_at), pg_catalog.array_agg(b.started),"
+      "       pg_catalog.array_agg(b.nth), pg_catalog.count(*)"
+      "  FROM (SELECT o.*, pg_catalog.row_number() OVER (ROWS UNBOUNDED PRECEDING) AS nth FROM (%s) AS o) AS b"
+      " GROUP BY %s HAVING pg_catalog.count(*) > 0",
       text.key, text.batch, text.group_by);
 }
 
+// The elements of an array, copied into the current memory context.
+struct job_column {
+  explicit job_column(Datum array) {
+    call([&] {
+      ArrayType* const copy = DatumGetArrayTypePCopy(array);
+      int16 length = 0;
+      bool by_value = false;
+      char alignment = 0;
+      get_typlenbyvalalign(ARR_ELEMTYPE(copy), &length, &by_value, &alignment);
+      deconstruct_array(copy, ARR_ELEMTYPE(copy), length, by_value, alignment, &values, &nulls, &count);
+    });
+  }
+
+  // Array elements are never compressed or stored out of line.
+  std::string_view text(int at) const {
+    auto* const value = reinterpret_cast<varlena*>(DatumGetPointer(values[at]));
+    return {VARDATA_ANY(value), VARSIZE_ANY_EXHDR(value)};
+  }
+  instant time(int at) const { return DatumGetTimestampTz(values[at]); }
+
+  Datum* values = nullptr;
+  bool* nulls = nullptr;
+  int count = 0;
+};
+
 std::span<const listed_job> keep_listed_jobs(const rows& found) {
-  auto const count = static_cast<std::size_t>(found.size());
+  std::size_t count = 0;
+  for (int row = 0; row < found.size(); ++row) count += static_cast<std::size_t>(found.number(row, 8));
   auto* const jobs = call([&] { return static_cast<listed_job*>(palloc(count * sizeof(listed_job))); });
-  std::string_view worker;
-  for (int at = 0; at < found.size(); ++at) {
-    row_columns const row(found.tuple(at), found.descriptor());
-    if (row.text(1) != worker) worker = keep_text(row.text(1));
-    facts job{keep_text(row.text(2)), keep_text(row.text(3)), {}, {}, row.time(5), {}};
-    if (row.has(4)) job.status = keep_text(row.text(4));
-    new (jobs + at) listed_job{job, worker, row.maybe_time(6), static_cast<std::size_t>(row.number(7) - 1)};
+  listed_job* next = jobs;
+  for (int row = 0; row < found.size(); ++row) {
+    std::string_view const worker = keep_text(found.text(row, 1));
+    job_column const ids(found.datum(row, 2));
+    job_column const runs(found.datum(row, 3));
+    job_column const statuses(found.datum(row, 4));
+    job_column const lost_ats(found.datum(row, 5));
+    job_column const starts(found.datum(row, 6));
+    job_column const numbers(found.datum(row, 7));
+    for (int at = 0; at < ids.count; ++at, ++next) {
+      auto const position = static_cast<std::size_t>(DatumGetInt64(numbers.values[at]) - 1);
+      new (next) listed_job{{ids.text(at), runs.text(at), {}, {}, lost_ats.time(at), {}}, worker, {}, position};
+      if (!statuses.nulls[at]) next->row.status = statuses.text(at);
+      if (!starts.nulls[at]) next->started_at = starts.time(at);
+    }
   }
   return {jobs, count};
 }
@@ -61,6 +92,8 @@ std::span<const listed_job> read_job_range(source_reader& reader, job_range rang
     plan.reset(call([&] {
       if (compat::memoize_setting != nullptr) set_local(compat::memoize_setting, "on", GUC_ACTION_LOCAL);
       set_local("enable_hashagg", "on", GUC_ACTION_LOCAL);
+      // A table of workers that was analyzed while empty would otherwise be compared whole with every job.
+      set_local("enable_material", "off", GUC_ACTION_LOCAL);
       Oid types[] = {TIMESTAMPTZOID, TEXTOID, INT8OID};
       return prepare_on_source(job_batch_query(plans, reader.from(), range), 3, types);
     }));
@@ -82,13 +115,17 @@ std::optional<listed_job> read_listed_job(source_reader& reader, std::string_vie
   reader.look_up_bare(&wanted, 1);
   require_readable(reader);
   if (!wanted.listed) return std::nullopt;
-  survey_position const position{wanted.now.lost_at, id};
-  auto const jobs = read_job_range(reader, job_range::at_position, position);
-  for (listed_job job : jobs) {
-    job.row.created_at = wanted.now.created_at;
-    if (job.row.id == id) return job;
-  }
+  wanted.now.id = id;  // another spelling of the id must not match
+  std::optional<listed_job> const job = read_worker_of(reader, wanted.now);
   require_readable(reader);
+  return job;
+}
+
+std::optional<listed_job> read_worker_of(source_reader& reader, const facts& listed) {
+  for (listed_job job : read_job_range(reader, job_range::at_position, {listed.lost_at, listed.id})) {
+    job.row.created_at = listed.created_at;
+    if (job.row.id == listed.id) return job;
+  }
   return std::nullopt;
 }
 

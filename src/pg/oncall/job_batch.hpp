@@ -21,6 +21,9 @@ std::span<const listed_job> read_job_batch(source_reader& reader, const std::opt
 // Nothing if the source does not list the job. 55000 if the source is unreadable.
 std::optional<listed_job> read_listed_job(source_reader& reader, std::string_view id);
 
+// Reads a job again, with its worker. Nothing if the job has changed or the reader went blind.
+std::optional<listed_job> read_worker_of(source_reader& reader, const facts& listed);
+
 void require_readable(const source_reader& reader);
 
 // 22023 for the kind dispatch, 42501 without one of the profiles, 42704 if the kind is not attached.

@@ -102,6 +102,13 @@ job_status job_classifier::classify(const listed_job& job, const std::optional<l
   return status;
 }
 
+job_status job_classifier::classify_quickly(const listed_job& job, const control_filter& controls) {
+  job_status const surveyed = classify(job, std::nullopt);
+  bool const may_differ =
+      surveyed.shown == job_state::alive ? controls.may_be_parked(job.row.id) : controls.may_exist(job.row.id);
+  return may_differ ? classify(job) : surveyed;
+}
+
 std::string_view attempt_key(const listed_job& job, const job_status& status) {
   request_bytes bytes;
   bytes.add(job.row.id).add(job.row.run_id).add(job.row.status).add(job.row.lost_at).add(job.worker);

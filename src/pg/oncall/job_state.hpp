@@ -1,6 +1,7 @@
 // Gives each job the one state that every command and metric shows. See docs/oncall.md.
 #pragma once
 
+#include "pg/oncall/control_filter.hpp"
 #include "pg/oncall/job_batch.hpp"
 #include "pg/recovery/controls.hpp"
 
@@ -36,6 +37,8 @@ class job_classifier {
 
   job_status classify(const listed_job& job, const std::optional<locked_control>& control);
   job_status classify(const listed_job& job) { return classify(job, read_control(kind_, job.row.id)); }
+  // For counting and filtering many jobs. The version may be missing from the result.
+  job_status classify_quickly(const listed_job& job, const control_filter& controls);
 
  private:
   void load_worker(std::string_view worker);

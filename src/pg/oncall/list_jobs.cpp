@@ -33,6 +33,18 @@ struct job_filter {
   std::optional<std::string_view> state_name;
   std::optional<std::string_view> search;
   std::int32_t room;
+  std::int32_t skip = 0;
+
+  // Whether the next matching job is on the requested page.
+  bool takes_next() {
+    if (skip > 0) {
+      --skip;
+      return false;
+    }
+    if (room == 0) return false;
+    --room;
+    return true;
+  }
 
   bool accepts(const listed_job& job, const job_status& status) const {
     if (state_name && *state_name != name_of(status.shown)) return false;
@@ -51,6 +63,8 @@ job_filter read_job_filter(const arguments& given) {
     throw error(sqlstate::invalid_parameter, "state must be alive, unchecked, unknown, dead or parked");
   if (!given.is_null(4)) filter.room = given.number32(4, "max_rows");
   if (filter.room < 1) throw error(sqlstate::invalid_parameter, "max_rows must be at least 1");
+  filter.skip = given.number32(5, "skip_rows");
+  if (filter.skip < 0) throw error(sqlstate::invalid_parameter, "skip_rows must not be negative");
   return filter;
 }
 
@@ -61,20 +75,27 @@ void add_job_row(result_set& result, std::string_view kind, const listed_job& jo
   row.number(status.version).boolean(status.last_check.needs_force()).into(result);
 }
 
+// Classifies in the batch's order, in which each worker is loaded once, and returns rows in the source's order.
 void list_matching_jobs(source_reader& reader, job_filter filter, result_set& result) {
   struct entry {
-    const listed_job* job;
+    const listed_job* job;  // nullptr unless it is to be returned
     job_status status;
   };
+  control_filter const controls(reader.from().kind);
+  bool const accepts_all = !filter.state_name && !filter.search;
   each_job_batch(reader, [&](std::span<const listed_job> jobs, job_classifier& classifier) {
-    auto* const ordered = call([&] { return static_cast<entry*>(palloc(jobs.size() * sizeof(entry))); });
-    for (const listed_job& job : jobs) new (ordered + job.position) entry{&job, classifier.classify(job)};
-    for (const entry& each : std::span(ordered, jobs.size())) {
-      if (!filter.accepts(*each.job, each.status)) continue;
-      add_job_row(result, reader.from().kind, *each.job, each.status);
-      if (--filter.room == 0) return false;
-    }
-    return true;
+    auto* const ordered = call([&] { return static_cast<entry*>(palloc0(jobs.size() * sizeof(entry))); });
+    for (const listed_job& job : jobs)
+      if (accepts_all || filter.accepts(job, classifier.classify_quickly(job, controls)))
+        ordered[job.position].job = &job;
+    for (entry& each : std::span(ordered, jobs.size()))
+      if (each.job != nullptr && !filter.takes_next()) each.job = nullptr;
+    for (const listed_job& job : jobs)
+      if (ordered[job.position].job != nullptr) ordered[job.position].status = classifier.classify(job);
+    for (const entry& each : std::span(ordered, jobs.size()))
+      if (each.job != nullptr && filter.accepts(*each.job, each.status))
+        add_job_row(result, reader.from().kind, *each.job, each.status);
+    return filter.room > 0;
   });
   require_readable(reader);
 }
@@ -90,7 +111,7 @@ Datum sql_jobs(FunctionCallInfo fcinfo) {
     std::optional<listed_job> const job = read_listed_job(reader, given.id(1));
     if (!job) return;
     job_status const status = job_classifier(kind).classify(*job);
-    if (filter.accepts(*job, status)) add_job_row(result, kind, *job, status);
+    if (filter.skip == 0 && filter.accepts(*job, status)) add_job_row(result, kind, *job, status);
   });
   return Datum(0);
 }
@@ -118,13 +139,14 @@ struct job_group {
 
 void count_job_groups(const source& from, result_set& result) {
   source_reader reader(from);
+  control_filter const controls(from.kind);
   std::size_t seen = 0;
   each_job_batch(reader, [&](std::span<const listed_job> jobs, job_classifier& classifier) {
     seen += jobs.size();
     if (seen > counted_jobs_max) return false;
-    job_group group{&jobs.front(), classifier.classify(jobs.front()), 1};
+    job_group group{&jobs.front(), classifier.classify_quickly(jobs.front(), controls), 1};
     for (const listed_job& job : jobs.subspan(1)) {
-      job_status const status = classifier.classify(job);
+      job_status const status = classifier.classify_quickly(job, controls);
       if (group.absorb(job, status)) continue;
       group.add_to(result, from.kind);
       group = {&job, status, 1};

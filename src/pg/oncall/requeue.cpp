@@ -15,11 +15,14 @@ constexpr std::string_view requeue_verdict = "not_running";
 
 // Transitions may copy evidence into the queue's tables, so the operator's reason goes only to the audit log.
 constinit statement build_requeue_documents{
-    "SELECT jsonb_build_object('operator', $1, 'forced', $2, 'summary', 'requeued by operator ' || $1),"
+    "SELECT jsonb_build_object('operator', $1, 'forced', $2, 'summary', 'requeued by operator ' || $1,"
+    "         'missing_since', (SELECT extract(epoch FROM CASE state WHEN 'alive' THEN checked_at ELSE changed_at END)"
+    "                             FROM ql3.workers WHERE kind = $6 AND worker = $5)),"
     "       jsonb_build_object('state', $3, 'run_id', $4, 'worker', $5::jsonb)::text,"
     "       jsonb_build_object('state', 'requeued', 'forced', $2)::text",
     TEXTOID,
     BOOLOID,
+    TEXTOID,
     TEXTOID,
     TEXTOID,
     TEXTOID};
@@ -95,7 +98,7 @@ class operator_requeue {
   void apply(transition& change, const claim_name& claim) {
     params values;
     values.text(acting_user()).boolean(request_.force).text(name_of(status_.shown));
-    rows const documents = build_requeue_documents.run(values.text(job_.row.run_id).text(job_.worker));
+    rows const documents = build_requeue_documents.run(values.text(job_.row.run_id).text(job_.worker).text(claim.kind));
     evidence_given const evidence = read_evidence(documents.datum(0, 1));
     if (!change.run_one({claim.id, job_.row.run_id, job_.row.lost_at, requeue_verdict, evidence.whole}))
       throw error(sqlstate::not_in_prerequisite_state, "the transition declined to requeue the job",

@@ -7,7 +7,7 @@ CREATE TYPE ql3.job_status AS (
 );
 COMMENT ON TYPE ql3.job_status IS 'A row of ql3_jobs';
 CREATE FUNCTION ql3.ql3_jobs(kind text, id text DEFAULT NULL, state text DEFAULT NULL, search text DEFAULT NULL,
-    max_rows integer DEFAULT NULL)
+    max_rows integer DEFAULT NULL, skip_rows integer DEFAULT 0)
   RETURNS SETOF ql3.job_status LANGUAGE c VOLATILE PARALLEL UNSAFE COST 10000 ROWS 100
   SET search_path = pg_catalog, pg_temp AS 'MODULE_PATHNAME', 'ql3_jobs';
 COMMENT ON FUNCTION ql3.ql3_jobs IS
@@ -54,6 +54,24 @@ CREATE FUNCTION ql3.ql3_find_dispatches(search text)
 COMMENT ON FUNCTION ql3.ql3_find_dispatches IS
   'Returns up to 100 dispatch attempts with this UUID or request uid, undecided ones first. arguments is NULL without the '
   'observer or runtime profile';
+
+CREATE TYPE ql3.recovery_time AS (jobs bigint, median_seconds float8, max_seconds float8);
+COMMENT ON TYPE ql3.recovery_time IS 'A row of ql3_recovery_times';
+CREATE FUNCTION ql3.ql3_recovery_times(kind text)
+  RETURNS SETOF ql3.recovery_time LANGUAGE c VOLATILE PARALLEL UNSAFE COST 10000 ROWS 1
+  SET search_path = pg_catalog, pg_temp AS 'MODULE_PATHNAME', 'ql3_recovery_times';
+COMMENT ON FUNCTION ql3.ql3_recovery_times IS
+  'The time from the loss of a worker to the requeue of its job, for the last hour within the latest 10,000 history rows. '
+  'Returns no row if no recovery was measured';
+
+CREATE TYPE ql3.worker_last_alive AS (worker text, alive_at timestamptz);
+COMMENT ON TYPE ql3.worker_last_alive IS 'A row of ql3_last_alive';
+CREATE FUNCTION ql3.ql3_last_alive(kind text)
+  RETURNS SETOF ql3.worker_last_alive LANGUAGE c VOLATILE PARALLEL UNSAFE COST 1000 ROWS 100
+  SET search_path = pg_catalog, pg_temp AS 'MODULE_PATHNAME', 'ql3_last_alive';
+COMMENT ON FUNCTION ql3.ql3_last_alive IS
+  'For each row of ql3.workers, the last check if it found the worker alive, and otherwise when the result changed. '
+  'A starting supervisor reads this, so that the time to recovery includes its own downtime';
 
 CREATE VIEW ql3.job_kinds WITH (security_barrier) AS
   SELECT s.kind FROM ql3.recovery_sources AS s WHERE s.attached AND s.kind <> 'dispatch' AND ql3.may_see(s.kind);
