@@ -28,7 +28,7 @@ SELECT dies('C');
 SELECT dies('D');
 SELECT id, reason, failure_count FROM parked WHERE kind = 'poison';
 SELECT owner, disposition, result, failure_count FROM history WHERE kind = 'poison' ORDER BY judgement_id;
-SELECT left(text, 55) FROM ql3_explain('poison', 'bomb') WHERE topic = 'claim';
+SELECT left(text, 58) FROM ql3_explain('poison', 'bomb') WHERE topic = 'claim';
 -- Released, it starts anew.
 SELECT ql3_release('poison', 'bomb', 3, 'the probe is mended');
 SELECT dies('E'), dies('F');

@@ -122,7 +122,7 @@ $$ SELECT concat_ws(' ', item, attempt_no, standing, state, permitted, writer_ou
    FROM ql3.dispatches_open WHERE request_uid = 'prune' AND standing = 'conflict' ORDER BY item, attempt_no $$;
 SELECT open_conflicts();
 SELECT count(*), count(request_uid), count(*) FILTER (WHERE disagrees) FROM ql3.dispatch_tombstones;
-SELECT topic, text ~ '^attempt 1 of item freed of request prune .pruned.: closed, succeeded' AS closed, text ~ 'its writer said later that it had called' AS conflict,
+SELECT topic, text ~ '^attempt 1 of item freed of request prune .pruned.: closed, succeeded' AS closed, text ~ 'the caller later reported making the call' AS conflict,
        command ~ 'ql3_dispatch_override' AS override
 FROM ql3_dispatch_observe('prune', 'freed') AS o, ql3_explain('dispatch', o.attempt::text) WHERE topic IN ('dispatch', 'conflict', 'override');
 -- A person says which fact counts; it stays on record, and nothing becomes sendable.

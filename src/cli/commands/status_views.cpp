@@ -7,6 +7,7 @@
 #include "cli/oncall/wording.hpp"
 #include "cli/output.hpp"
 #include "client/store_error.hpp"
+#include "core/parking.hpp"
 #include "core/utf8.hpp"
 
 namespace ql3::cli {
@@ -44,6 +45,27 @@ std::string next_of_halt(const nlohmann::ordered_json&, const std::string& dsn) 
   return explained("dispatch", "none", dsn);
 }
 
+// parks_at is the earliest failure that parks the job if it keeps failing as it last did. Only
+// built-in probes report checks, and they park nothing.
+static_assert(conflicting_retries == 3 && unverifiable_retries == 10);
+constexpr const char* failing_jobs_statement = R"sql(
+  SELECT f.kind, f.id, f.state, f.failure_count,
+         coalesce(least(f.max_failures, CASE WHEN rule.failure > 0
+                        THEN greatest(rule.failure, f.failure_count + 1) END)::text, 'never'),
+         coalesce(f.detail, '')
+    FROM (SELECT * FROM ql3.failing ORDER BY failure_count DESC, kind, id LIMIT 4) AS f
+    LEFT JOIN LATERAL (
+      SELECT CASE WHEN h.result = 'expired'
+                    THEN pg_catalog.current_setting('ql3.max_vanished_owners')::integer
+                  WHEN f.kind = 'dispatch' OR (
+                         SELECT s.checked_at IS NOT NULL FROM ql3.supervisors AS s
+                          WHERE s.kind = f.kind ORDER BY s.seen_at DESC LIMIT 1) THEN NULL
+                  WHEN pg_catalog.starts_with(h.note, 'unknown: conflicting_evidence') THEN 4
+                  WHEN pg_catalog.starts_with(h.note, 'unknown: identity_unverifiable') THEN 11
+             END AS failure
+        FROM ql3.history AS h WHERE h.kind = f.kind AND h.id = f.id LIMIT 1) AS rule ON true
+   ORDER BY f.failure_count DESC, f.kind, f.id)sql";
+
 // Ages are whole seconds, as numbers: how an interval looks is the role's choice. A few rows each,
 // so that all of it is one screen.
 const Query queries[] = {
@@ -75,8 +97,7 @@ const Query queries[] = {
      {"kind", "targets", "one_of_them", "for", "reason"}},
     {"failing",
      "",
-     "SELECT kind, id, state, failure_count, coalesce(max_failures::text, 'never'),"
-     " coalesce(detail, '') FROM ql3.failing ORDER BY failure_count DESC, kind, id LIMIT 4",
+     failing_jobs_statement,
      {"kind", "id", "state", "failures", "parks_at", "detail"}},
     // Only recent history is read, so the cost does not grow with it.
     {"crash_loops",

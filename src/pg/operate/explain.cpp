@@ -1,6 +1,8 @@
 #include "pg/operate/explain.hpp"
 
 #include "core/elapsed.hpp"
+#include "core/parking.hpp"
+#include "pg/oncall/job_state.hpp"
 #include "pg/source/transition.hpp"
 
 namespace ql3::pg {
@@ -90,7 +92,7 @@ void say_detached(explanation& to, const target& of) {
     long_text text;
     text << "not claimable: no source was ever attached for this kind";
     granted_kinds const mine(any_profile);
-    std::string_view before = "; attached are ";
+    std::string_view before = "; the attached kinds are ";
     for (const source& each : attached_sources()) {
       if (!mine.has(each.kind)) continue;
       text << before << each.kind;
@@ -113,76 +115,100 @@ void say_detached(explanation& to, const target& of) {
   else command << "'" << known.number(0, 4) << " microseconds'";
   // Whether the source was attached with allow_slow is not recorded. Without it the command would fail where it was.
   command << ", allow_slow => true";
-  to.say("claim", long_text() << "not claimable: its source was detached; this attaches it as it was (as its owner)",
+  to.say("claim",
+         long_text() << "not claimable: its source was detached; its owner can attach it again with the same settings",
          command << ");");
 }
 
 void say_unlisted(explanation& to, const target& of) {
   if (of.flaw != nullptr)
-    return to.say("claim", long_text() << "not claimable: the row its source has for it cannot be a target: " << of.flaw
-                                       << "; mend the row, the next claim reads it again");
+    return to.say("claim", long_text() << "not claimable: its row in the source is not a valid job: " << of.flaw
+                                       << "; recovery resumes once the row is fixed");
   if (!of.control)
-    return to.say("claim", long_text() << "nothing to claim: its source does not list it, and no claim ever met it");
+    return to.say("claim",
+                  long_text() << "nothing to claim: its source does not list it, and no claim of it is recorded");
   long_text text;
-  text << "nothing to claim: its source does not list it now; when it does again, it is ";
+  text << "nothing to claim: its source does not list it now; if it is listed again, it is ";
   if (of.is(state::manual))
-    return to.say("claim", text << "parked still (" << of.control->detail.value_or("no reason kept") << ")",
+    return to.say("claim", text << "still parked (" << of.control->detail.value_or("no reason was recorded") << ")",
                   release_it(of));
-  to.say("claim", text << "claimable with a clean count");
+  to.say("claim", text << "claimable with no failures counted");
 }
 
 void say_held(explanation& to, const target& of) {
   const locked_control& row = *of.control;
   long_text text;
-  text << "not claimable: held by " << row.owner.value_or("nobody") << " until ";
+  text << "not claimable: held by " << row.owner.value_or("an unknown supervisor") << " until ";
   text.time(row.control.expires_at) << " ";
   text.from_now(row.control.expires_at, to.clock()) << ", unless it is renewed, settled or parked";
   if (of.blind || of.listed) return to.say("claim", text, park_it(of));
-  to.say("claim", text << "; its source does not list it any more, so how the claim ends does not matter");
+  to.say("claim", text << "; its source no longer lists it, so no action is needed");
 }
 
 void say_waiting(explanation& to, const target& of) {
   const locked_control& row = *of.control;
   long_text text;
   text << "not claimable: "
-       << (of.is(state::retry) ? "waits for its next try" : "it was resolved but is still listed, waits") << " until ";
+       << (of.is(state::retry) ? "its next check is delayed"
+                               : "it was resolved but is still listed, and its next check is delayed")
+       << " until ";
   text.time(row.control.next_claim_at) << " ";
   text.from_now(row.control.next_claim_at, to.clock());
   if (row.detail) text << "; " << *row.detail;
   to.say("claim", text, release_it(of));
 }
 
+// Built-in probes check a worker without claiming its jobs, so the control row does not tell the whole story.
+job_check last_check_of(const target& of) {
+  if (of.kind == dispatch_kind) return {};
+  source_reader reader(*of.from);
+  std::optional<listed_job> const job = read_worker_of(reader, *of.listed);
+  return job ? job_classifier(of.kind).classify(*job, std::nullopt).last_check : job_check();
+}
+
+std::string_view check_in_words(const job_check& check) {
+  if (check.result == job_state::alive) return "the last check of its worker is out of date";
+  if (check.result == job_state::dead) return "its worker has stopped";
+  if (check.result == job_state::unknown)
+    return "ql3 cannot tell whether its worker is running, so a claim would only check it again";
+  return "no supervisor has checked it yet";
+}
+
 void say_claimable(explanation& to, const target& of) {
+  constexpr std::string_view how_to_park = "; parking it would exclude it from recovery";
   long_text text;
+  job_check const check = last_check_of(of);
+  if (check.result == job_state::alive && check.fresh)
+    return to.say("claim", text << "nothing to claim: its worker is alive" << how_to_park, park_it(of));
   text << "claimable now: ";
   if (!of.control) {
-    text << "no supervisor has looked at it yet";
+    text << check_in_words(check);
   } else if (of.changed()) {
-    text << "its run, status or time of loss is another than at its last claim, so it counts as a new incident";
+    text << "its run_id, status or lost_at has changed since its last claim, so it counts as a new incident";
   } else {
     const locked_control& row = *of.control;
     switch (row.control.st) {
-      case state::available: text << "it was released or given back"; break;
+      case state::available: text << "it was released by an operator or a supervisor"; break;
       case state::claimed:
-        text << "the claim of " << row.owner.value_or("nobody") << " ran out at ";
+        text << "the claim of " << row.owner.value_or("an unknown supervisor") << " expired at ";
         text.time(row.control.expires_at) << " ";
-        text.from_now(row.control.expires_at, to.clock()) << "; the claim that takes it over counts a failure";
+        text.from_now(row.control.expires_at, to.clock()) << "; the next claim counts that as a failure";
         break;
       case state::retry:
-        text << "its waiting time is over";
-        if (row.owner) text << "; left to " << *row.owner << " for the first 10 s";
+        text << "its retry delay has passed";
+        if (row.owner) text << "; reserved for " << *row.owner << " for the first 10 s";
         break;
-      case state::resolved: text << "it was resolved, and is listed again or still"; break;
+      case state::resolved: text << "it was resolved, but its source lists it"; break;
       case state::manual: break;  // never claimable
     }
   }
-  to.say("claim", text << "; to take it out until somebody releases it:", park_it(of));
+  to.say("claim", text << how_to_park, park_it(of));
 }
 
 void say_parked(explanation& to, const target& of) {
   to.say("claim",
-         long_text() << "not claimable: parked until somebody releases it: "
-                     << of.control->detail.value_or("no reason was kept"),
+         long_text() << "not claimable: parked until an operator releases it: "
+                     << of.control->detail.value_or("no reason was recorded"),
          release_it(of));
 }
 
@@ -196,7 +222,7 @@ void say_claimability(explanation& to, const target& of) {
   if (of.blind)
     return to.say("claim", long_text() << "not claimable: its source cannot be read: " << of.blind->message
                                        << " (SQLSTATE " << of.blind->sqlstate
-                                       << "); mend the relation, the next claim reads it again");
+                                       << "); recovery resumes once the relation is fixed");
   if (!of.listed) return say_unlisted(to, of);
   switch (of.control ? judge(of.control->control, to.clock(), of.changed()) : claimability::claimable) {
     case claimability::claimable: return say_claimable(to, of);
@@ -206,11 +232,20 @@ void say_claimability(explanation& to, const target& of) {
   }
 }
 
+void add_parking_rule(long_text& text, const target& of) {
+  text << "; a job is " << (of.from->max_failures ? "also " : "") << "parked if an operator requests it";
+  if (of.kind != dispatch_kind)
+    text << ", or if a custom probe reports conflicting_evidence after " << std::int64_t{conflicting_retries}
+         << " failures or identity_unverifiable after " << std::int64_t{unverifiable_retries};
+  std::string_view const owners = call([] { return GetConfigOption("ql3.max_vanished_owners", false, false); });
+  if (owners != "0") text << ", or if the claims of " << owners << " supervisors in a row expire";
+}
+
 void say_facts(explanation& to, const target& of) {
   if (of.listed) {
     long_text text;
-    text << "its source says: run " << of.listed->run_id << ", status " << of.listed->status.value_or("none")
-         << ", lost at ";
+    text << "the source lists run " << of.listed->run_id << ", status " << of.listed->status.value_or("none")
+         << ", eligible for checks since ";
     text.time(of.listed->lost_at) << " ";
     to.say("listed", text.from_now(of.listed->lost_at, to.clock()));
   }
@@ -225,17 +260,21 @@ void say_facts(explanation& to, const target& of) {
     text.from_now(*row.claimed_at, to.clock());
   }
   to.say("control", text);
-  if (!of.from) return;
+}
+
+void say_limits(explanation& to, const target& of) {
+  if (!of.from || (!of.control && !of.listed)) return;
   long_text limits;
-  if (of.from->max_failures) limits << "parked after " << std::int64_t{*of.from->max_failures} << " failures";
+  if (of.from->max_failures) limits << "a job is parked after " << std::int64_t{*of.from->max_failures} << " failures";
   else limits << "the source sets no failure limit";
   limits << "; one claim may be held for ";
   if (of.from->max_hold) limits << elapsed_text(*of.from->max_hold).view();
-  else limits << "any time";
+  else limits << "an unlimited time";
   if (of.from->transition_name) {
-    limits << "; concluded by " << *of.from->transition_schema << "." << *of.from->transition_name;
-    if (is_transition_gone(*of.from)) limits << ", which does not exist any more";
+    limits << "; its transition is " << *of.from->transition_schema << "." << *of.from->transition_name;
+    if (is_transition_gone(*of.from)) limits << ", which no longer exists";
   }
+  add_parking_rule(limits, of);
   to.say("limits", limits);
 }
 
@@ -245,7 +284,7 @@ void say_past(explanation& to, const target& of) {
     long_text text;
     text.time(judged.time(at, 1)) << " ";
     text.from_now(judged.time(at, 1), to.clock())
-        << " by " << judged.maybe_text(at, 2).value_or("nobody") << ": " << judged.text(at, 3);
+        << " by " << judged.maybe_text(at, 2).value_or("an unknown supervisor") << ": " << judged.text(at, 3);
     if (std::optional<std::string_view> const verdict = judged.maybe_text(at, 4)) text << ", verdict " << *verdict;
     text << ", " << judged.text(at, 6) << ", version " << judged.number(at, 7);
     if (std::optional<std::string_view> const note = judged.maybe_text(at, 5)) text << ": " << *note;
@@ -273,7 +312,7 @@ Datum explain(FunctionCallInfo fcinfo) {
     explain_target(to, kind, id);
     if (kind == dispatch_kind) explain_halts(to);
     if (RecoveryInProgress())
-      to.say("standby", long_text() << "seen on a standby, which may lag; commands work on the primary");
+      to.say("standby", long_text() << "this server is a standby and may lag; run the commands on the primary");
   });
   return Datum(0);
 }
@@ -284,6 +323,7 @@ void explain_target(explanation& to, std::string_view kind, std::string_view id)
   target const of = look_at(kind, id);
   say_claimability(to, of);
   say_facts(to, of);
+  say_limits(to, of);
   say_past(to, of);
 }
 

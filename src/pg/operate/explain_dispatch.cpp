@@ -38,35 +38,36 @@ struct attempt {
 };
 
 constexpr std::string_view look_outside =
-    ". Check outside ql3 whether it happened, then paste the command that is true; a supervisor with a probe for "
-    "dispatch does both by itself";
+    ". Check the external system, then run the matching command; a supervisor with a dispatch probe does both "
+    "automatically";
 
 void say_claimed(explanation& to, const attempt& of, long_text& text) {
   const attempt_row& row = of.row;
   bool const overdue = row.observe_at <= to.clock();
   if (row.facts.writer) {
-    text << "nobody knows whether it happened: " << row.writer << " called, and can't tell" << look_outside;
+    text << "the outcome is unknown: " << row.writer << " made the call but could not determine the result"
+         << look_outside;
     return;
   }
   if (row.permit_digest != nullptr) {
-    text << (overdue ? "nobody knows whether it happened: " : "in flight: ") << row.writer
-         << " got permission to call at ";
+    text << (overdue ? "the outcome is unknown: " : "in flight: ") << row.writer << " got permission to call at ";
     text.time(*row.permitted_at) << " ";
-    text.from_now(*row.permitted_at, to.clock()) << "; the call may have been made, and is never made again. What it "
-                                                    "started may outlive ql3 dispatch: see that it has ended";
+    text.from_now(*row.permitted_at, to.clock())
+        << "; the call may have been made, and is never made again. Make sure that any process it started has ended";
   } else if (of.knows_lineage && !row.facts.own_lineage) {
-    text << "claimed by " << row.writer << " on an earlier lineage, never gets permission here; whether it got it "
-         << "there is not known here";
+    text << "claimed by " << row.writer
+         << " before a promotion or restore, and cannot get permission on this server; it may have had permission on "
+            "the old one";
   } else {
     text << "claimed by " << row.writer << ", no permission given, so nothing was called";
   }
-  text << (overdue ? "; its writer is overdue since " : "; its writer has time until ");
+  text << (overdue ? "; the caller has been overdue since " : "; the caller's deadline is ");
   text.time(row.observe_at) << " ";
   text.from_now(row.observe_at, to.clock());
   if (overdue)
     text << (row.permit_digest != nullptr || !row.facts.own_lineage
                  ? look_outside
-                 : "; a supervisor with a probe for dispatch frees the item");
+                 : "; a supervisor with a dispatch probe frees the item");
 }
 
 void say_state(explanation& to, const attempt& of) {
@@ -78,19 +79,19 @@ void say_state(explanation& to, const attempt& of) {
     case dispatch_state::succeeded: text << "closed, succeeded"; break;
     case dispatch_state::failed: text << "closed, failed"; break;
     case dispatch_state::unknown:
-      text << "closed, unknown: nobody can tell whether it was called or what came of it; it is never called again, "
+      text << "closed, unknown: the outcome could not be determined; it is never called again, "
            << "and the item stays closed";
       break;
-    case dispatch_state::not_sent: text << "closed, not sent; the item stays closed all the same"; break;
+    case dispatch_state::not_sent: text << "closed, not sent; the item cannot be used again"; break;
     case dispatch_state::released:
-      text << "released: nothing was called and the item is free; the next try is a claim with a new token";
+      text << "released: nothing was called and the item is free; to retry, claim it with a new token";
       break;
   }
-  if (of.st() == dispatch_state::unknown) text << "; look before you use a new request uid";
+  if (of.st() == dispatch_state::unknown) text << "; check the external system before you use a new request uid";
   else if (of.st() != dispatch_state::claimed && of.st() != dispatch_state::released)
     text << "; a new action needs a new request uid";
   if (of.row.concluded_at) {
-    text << ". Since ";
+    text << ". Recorded at ";
     text.time(*of.row.concluded_at) << " ";
     text.from_now(*of.row.concluded_at, to.clock());
   }
@@ -99,24 +100,25 @@ void say_state(explanation& to, const attempt& of) {
 }
 
 void say_three_facts(explanation& to, const attempt& of) {
-  auto word = [](const fact& value) { return value ? to_text(*value) : std::string_view("nothing yet"); };
+  auto word = [](const fact& value) { return value ? to_text(*value) : std::string_view("not recorded"); };
   const attempt_facts& facts = of.row.facts;
-  to.say("facts", long_text() << "the writer says " << word(facts.writer) << ", recovery judged " << word(facts.judged)
-                              << ", the operator's override is " << word(facts.overridden));
+  to.say("facts", long_text() << "the caller's outcome is " << word(facts.writer) << ", the probe's outcome is "
+                              << word(facts.judged) << ", the operator's override is " << word(facts.overridden));
 }
 
 void say_conflict(explanation& to, const attempt& of) {
   if (facts_disagree(of.row.facts)) {
     bool const late = of.row.facts.contradicted;
     to.say("conflict",
-           long_text() << (late ? "it was released as not sent, and its writer said later that it had called"
-                                : "the facts cannot all be true; the override counts, else the writer's, "
-                                  "else the judged one, and all stay on record"));
+           long_text() << (late ? "it was released as not sent, and the caller later reported making the call"
+                                : "the recorded outcomes conflict; the override takes precedence, then the "
+                                  "caller's outcome, then the probe's"));
   }
   int const unreleased = of.st() == dispatch_state::released ? 0 : count_unreleased(of.name);
   if (unreleased > 1)
-    to.say("conflict", long_text() << std::int64_t{unreleased} << " attempts count for this item: the action may have "
-                                   << "been called more than once; look outside");
+    to.say("conflict", long_text() << std::int64_t{unreleased}
+                                   << " unreleased attempts exist for this item: the action may have "
+                                   << "been called more than once; check the external system");
 }
 
 // Each override that would change something, with what pasting it asserts.
@@ -132,10 +134,12 @@ void say_overrides(explanation& to, const attempt& of) {
     command.literal(pasted_reason) << ");";
     long_text text;
     switch (value) {
-      case outcome::succeeded: text << "if you saw outside that it took effect"; break;
-      case outcome::failed: text << "if you saw outside that it was tried and took no effect"; break;
+      case outcome::succeeded: text << "if the external system shows that it took effect"; break;
+      case outcome::failed: text << "if the external system shows that it was attempted and had no effect"; break;
       case outcome::not_sent: text << "if you know that nothing was called (the item stays closed)"; break;
-      case outcome::unknown: text << "if nobody can find out: its writer gets no permission any more"; break;
+      case outcome::unknown:
+        text << "if the outcome cannot be determined (the caller can no longer get permission)";
+        break;
     }
     to.say("override", text, command);
   }
@@ -143,11 +147,12 @@ void say_overrides(explanation& to, const attempt& of) {
 
 std::string_view assertion_of(std::string_view method) {
   if (method == "synchronous")
-    return "asserts: from the old lineage's first claim to its end synchronous_standby_names was never empty, and this "
-           "server has every commit they acknowledged";
-  return "asserts: the old primary is fenced for good; every process that may hold a permit from it has ended, not "
-         "merely become unreachable or stopped; then each action possibly sent in the gap was looked up outside and "
-         "recorded with ql3_dispatch_record. Wrong, it costs a second call";
+    return "asserts: synchronous_standby_names was never empty on the old primary after its first claim, and this "
+           "server has every commit that the standbys acknowledged";
+  return "asserts: the old primary is permanently fenced; every process that may hold a permit from it has ended, not "
+         "merely become unreachable or stopped; then each action possibly sent in the gap was checked in the external "
+         "system and "
+         "recorded with ql3_dispatch_record. If this is untrue, an action can run twice";
 }
 
 void say_promotion(explanation& to) {
@@ -186,7 +191,7 @@ void explain_halts(explanation& to) {
   rows const halts = open_halts.run(params().number(halts_shown));
   for (int at = 0; at < halts.size(); ++at) {
     long_text text;
-    text << "dispatch is halted, nothing new is claimed or permitted: " << halts.text(at, 2);
+    text << "dispatch is halted, so no new action is permitted: " << halts.text(at, 2);
     if (std::optional<std::string_view> const actor = halts.maybe_text(at, 4)) text << " by " << *actor;
     // When a lineage ended is not recorded; its first row says when it began.
     text << (halts.is_null(at, 1) ? "; the earlier history began at " : " since ");
