@@ -12,32 +12,32 @@ groups:
         expr: time() - ql3_last_pass_timestamp_seconds > 180
         for: 2m
         labels: {severity: page}
-        annotations: {summary: "a supervisor has ended no pass for 3 minutes", runbook: "docs/oncall.md#ql3supervisorsilent"}
+        annotations: {summary: "a supervisor has finished no pass for 3 minutes", runbook: "docs/oncall.md#ql3supervisorsilent"}
       - alert: Ql3OwnerVanished
         expr: sum by (kind) (ql3_backlog_targets{state="expired"}) > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "claims ran out and nobody takes them over", runbook: "docs/oncall.md#ql3ownervanished"}
+        annotations: {summary: "claims expired and no supervisor took them over", runbook: "docs/oncall.md#ql3ownervanished"}
       - alert: Ql3BacklogOverdue
         expr: max by (kind) (ql3_backlog_overdue_seconds{state!="manual"}) > 600
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "a target has been due for 10 minutes", runbook: "docs/oncall.md#ql3backlogoverdue"}
+        annotations: {summary: "a check has been due for 10 minutes", runbook: "docs/oncall.md#ql3backlogoverdue"}
       - alert: Ql3Parked
         expr: sum by (kind) (ql3_backlog_targets{state="manual"}) > 0
         for: 1m
         labels: {severity: ticket}
-        annotations: {summary: "targets wait for a person", runbook: "docs/oncall.md#ql3parked"}
+        annotations: {summary: "parked jobs need operator action", runbook: "docs/oncall.md#ql3parked"}
       - alert: Ql3FailsAgainAndAgain
         expr: max by (kind) (ql3_backlog_most_failures) >= 5
         for: 1m
         labels: {severity: ticket}
-        annotations: {summary: "a target has failed 5 times or more", runbook: "docs/oncall.md#ql3failsagainandagain"}
+        annotations: {summary: "the check of a job has failed 5 times or more", runbook: "docs/oncall.md#ql3failsagainandagain"}
       - alert: Ql3SourceOrStoreFails
         expr: ql3_failed > 0
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "a supervisor meets store errors or blind sources", runbook: "docs/oncall.md#ql3sourceorstorefails"}
+        annotations: {summary: "a supervisor reports database errors or unreadable sources", runbook: "docs/oncall.md#ql3sourceorstorefails"}
       - alert: Ql3Fenced
         expr: sum by (cause) (increase(ql3_fenced_total[15m])) > 10
         for: 1m
@@ -47,22 +47,22 @@ groups:
         expr: ql3_dispatches_attempts{standing="overdue"} > 0
         for: 10m
         labels: {severity: page}
-        annotations: {summary: "a dispatch outlived its writer and nobody judges it", runbook: "docs/oncall.md#ql3dispatchoverdue"}
+        annotations: {summary: "a dispatch is overdue and has no outcome", runbook: "docs/oncall.md#ql3dispatchoverdue"}
       - alert: Ql3DispatchUnknown
         expr: ql3_dispatches_attempts{standing="unknown"} > 0
         for: 1m
         labels: {severity: ticket}
-        annotations: {summary: "nobody can tell what became of a dispatch", runbook: "docs/oncall.md#ql3dispatchunknown"}
+        annotations: {summary: "the outcome of a dispatch is unknown", runbook: "docs/oncall.md#ql3dispatchunknown"}
       - alert: Ql3DispatchConflict
         expr: ql3_dispatches_attempts{standing="conflict"} > 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "facts about a dispatch cannot all be true", runbook: "docs/oncall.md#ql3dispatchconflict"}
+        annotations: {summary: "a dispatch has conflicting outcomes", runbook: "docs/oncall.md#ql3dispatchconflict"}
       - alert: Ql3DispatchHalted
         expr: ql3_halted_causes > 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "nothing new can be dispatched", runbook: "docs/oncall.md#ql3dispatchhalted"}
+        annotations: {summary: "dispatch is halted", runbook: "docs/oncall.md#ql3dispatchhalted"}
       - alert: Ql3HorizonHeld
         expr: ql3_horizon_age_seconds > 900
         for: 5m
@@ -71,9 +71,9 @@ groups:
       - alert: Ql3AuditTampered
         expr: ql3_audit_unsound > 0
         labels: {severity: page}
-        annotations: {summary: "the record of operators' acts was changed", runbook: "docs/oncall.md#ql3audittampered"}
+        annotations: {summary: "the audit log was altered", runbook: "docs/oncall.md#ql3audittampered"}
       - alert: Ql3JobsStuck
-        expr: sum by (kind, state) (ql3_source_jobs{state=~"unknown|dead"}) > 0
+        expr: max by (kind, state) (ql3_source_jobs{state=~"unknown|dead"}) > 0
         for: 5m
         labels: {severity: page}
         annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/oncall.md#ql3jobsstuck"}

@@ -1,23 +1,23 @@
-# What prometheus-postgres-exporter asks a control database (--extend.query-path). The role needs the profile observer.
+# Queries for prometheus-postgres-exporter (--extend.query-path). Its role needs the observer profile.
 # Each query is bounded like the view it reads: docs/oncall.md.
 ql3_backlog:
   query: "SELECT kind, state, targets, extract(epoch FROM statement_timestamp() - due_since) AS overdue_seconds, most_failures FROM ql3.backlog WHERE attached"
   metrics:
     - kind:
         usage: "LABEL"
-        description: "Kind of the targets"
+        description: "Kind of job"
     - state:
         usage: "LABEL"
-        description: "State; expired = its owner vanished"
+        description: "Claim state; expired means that the lease was not renewed"
     - targets:
         usage: "GAUGE"
-        description: "Targets met by claims, at most 10000 of what is due and of what is parked"
+        description: "Jobs by claim state, counting at most 10000 due and 10000 parked jobs"
     - overdue_seconds:
         usage: "GAUGE"
-        description: "For how long the first of them has been due; negative = not yet"
+        description: "How long the oldest check has been due; negative if none is due yet"
     - most_failures:
         usage: "GAUGE"
-        description: "Failures of the one that failed most"
+        description: "Highest failure count"
 
 ql3_dispatches:
   query: "SELECT s.standing, count(o.attempt) AS attempts, coalesce(extract(epoch FROM max(o.age)), 0) AS oldest_seconds FROM unnest('{claimed,in flight,overdue,unknown,conflict}'::text[]) AS s (standing) LEFT JOIN ql3.dispatches_open AS o ON o.standing = s.standing GROUP BY s.standing"
@@ -27,7 +27,7 @@ ql3_dispatches:
         description: "claimed, in flight, overdue, unknown or conflict"
     - attempts:
         usage: "GAUGE"
-        description: "Attempts that stand so"
+        description: "Attempts in this state"
     - oldest_seconds:
         usage: "GAUGE"
         description: "Age of the oldest"
@@ -37,10 +37,10 @@ ql3_halted:
   metrics:
     - causes:
         usage: "GAUGE"
-        description: "What halts dispatch: halts by hand and lineages nobody confirmed"
+        description: "Manual halts and unconfirmed promotions or restores"
     - seconds:
         usage: "GAUGE"
-        description: "Age of the oldest halt by hand (a promotion has none: when it happened is not known)"
+        description: "Age of the oldest manual halt"
 
 ql3_horizon:
   query: "SELECT coalesce(max(extract(epoch FROM age)), 0) AS age_seconds, coalesce(max(transactions), 0) AS transactions FROM ql3.ql3_horizon()"
@@ -57,10 +57,10 @@ ql3_audit:
   metrics:
     - unsound:
         usage: "GAUGE"
-        description: "Of the last 1000 acts of operators, those whose record was tampered with"
+        description: "Events among the last 1000 that break the hash chain"
     - last_event:
         usage: "COUNTER"
-        description: "Number of the last act"
+        description: "Number of the last audit event"
 
 ql3_source:
   query: "SELECT kind, state, jobs, capped::int AS capped FROM ql3.job_counts WHERE jobs IS NOT NULL"
@@ -79,17 +79,17 @@ ql3_source:
         description: "1 if only the oldest 250000 jobs were counted"
 
 ql3_recovery:
-  query: "SELECT kind, count(*) AS jobs, extract(epoch FROM percentile_disc(0.5) WITHIN GROUP (ORDER BY judged_at - lost_at)) AS median_seconds, extract(epoch FROM max(judged_at - lost_at)) AS max_seconds FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent WHERE result = 'concluded' AND kind <> 'dispatch' AND isfinite(lost_at) AND judged_at > statement_timestamp() - interval '1 h' GROUP BY kind"
+  query: "SELECT k.kind, r.jobs, r.median_seconds, r.max_seconds FROM ql3.job_kinds AS k, ql3.ql3_recovery_times(k.kind) AS r"
   metrics:
     - kind:
         usage: "LABEL"
         description: "Kind of job"
     - jobs:
         usage: "GAUGE"
-        description: "Jobs recovered in the last hour, among the latest 10000 history rows"
+        description: "Recoveries measured in the last hour, among the latest 10000 history rows"
     - median_seconds:
         usage: "GAUGE"
-        description: "Median time from their lost_at to their recovery"
+        description: "Median time from worker loss to requeue"
     - max_seconds:
         usage: "GAUGE"
-        description: "Longest time from their lost_at to their recovery"
+        description: "Longest time from worker loss to requeue"

@@ -184,7 +184,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
                             "stopping at once");
   Printer printer(options, probes);
   std::optional<Metrics> metrics;
-  if (!options.metrics.empty()) metrics.emplace(options.metrics);
+  if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns);
   std::deque<Pulse> pulses(options.dsns.size());
   std::deque<Cell> cells;
   for (const std::string& dsn : options.dsns) {
@@ -224,6 +224,9 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
                                      [](const Cell& cell) { return cell.abandoned_probes() > 0; });
   if (abandoned) {
     leave_behind("a probe that ignored its cancellation ends with the program", ends.worst());
+  }
+  if (metrics && !metrics->stop()) {
+    leave_behind("exiting while a read for the metrics is still in progress", ends.worst());
   }
   return ends.worst();
 }

@@ -98,7 +98,8 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   });
   Bridge bridge(queue, control, sources);
   supervising.dsns = {options.control};
-  return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge)});
+  return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
+                                 [&] { return synchronizer.has_unmirrored_jobs(); }});
 }
 
 // An extension that was installed later knows nothing of the holds that watchers have stored.

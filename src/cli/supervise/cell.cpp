@@ -99,7 +99,8 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                  options.dry_run},
                 stores.surveys != nullptr ? *stores.surveys : surveys_,
                 stores.claims != nullptr ? *stores.claims : claims_,
-                std::bind_front(&Presence::may_run, &presence_), listener(number)) {
+                std::bind_front(&Presence::may_run, &presence_), listener(number)),
+      has_unlisted_jobs_(stores.has_unlisted_jobs) {
   const std::vector<std::string> kinds = named_kinds(options, probes);
   if (!kinds.empty()) assemble(kinds);
 }
@@ -109,10 +110,11 @@ void Cell::assemble(const std::vector<std::string>& kinds) {
   const auto registry = std::make_shared<ProbeRegistry>(probes_.custom);
   for (const std::string& kind : kinds) {
     const auto chosen = probes_.built_in.find(kind);
-    const auto built_in = chosen != probes_.built_in.end() ? chosen->second : probes_.automatic;
+    auto built_in = chosen != probes_.built_in.end() ? chosen->second : probes_.automatic;
     if (const ProbeRegistry::Entry* const custom = registry->find(kind)) {
       duties_.push_back({kind, custom->probe->identity(), {}});
     } else if (built_in) {
+      if (is_for_good()) built_in = loss_timers_[kind] = std::make_shared<LossTimer>(built_in);
       registry->add(kind, surveyor_.add(kind, built_in), probes_.timeout);
       duties_.push_back({kind, built_in->identity(), built_in->place()});
       log::info("cell {}: checking the workers of {} with {}", number_, kind, built_in->identity());
@@ -143,6 +145,7 @@ void Cell::first_look() {
   }
   if (!supervisor_) assemble(preset_kinds(number_, connection));
   candidates_.observe(1, supervisor_->kinds(), first_look_limit);
+  for (const auto& [kind, timer] : loss_timers_) timer->recall(connection, kind, first_look_limit);
   presence_.start(duties_, is_for_good());
 }
 
@@ -188,7 +191,11 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
   std::optional<int> code;
   for (int pass = 0;;) {
     surveyor_.survey(shutdown.drain);
-    supervisor_->run_passes(shutdown, [&](const PassReport& report) {
+    supervisor_->run_passes(shutdown, [&](PassReport report) {
+      if (report.remaining == 0 && has_unlisted_jobs_ && has_unlisted_jobs_()) {
+        report.safe = false;
+        report.remaining = 1;
+      }
       events.passed(number_, ++pass, report);
       if (report.error) warn_of_store_error(number_, *report.error);
       if (options_.once || options_.dry_run ||

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/supervise/loss_timer.hpp"
 #include "cli/supervise/options.hpp"
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/service_manager.hpp"
@@ -33,6 +35,8 @@ struct CellStores {
   SurveyStore* surveys = nullptr;
   ClaimStore* claims = nullptr;
   Presence::Exchange presence;
+  // Whether jobs are running that the control database does not list.
+  std::function<bool()> has_unlisted_jobs;
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -72,6 +76,8 @@ class Cell {
   Presence presence_;
   std::vector<Presence::Duty> duties_;
   Surveyor surveyor_;
+  const std::function<bool()> has_unlisted_jobs_;
+  std::map<std::string, std::shared_ptr<LossTimer>> loss_timers_;
   // Absent until the database has named its presets, if no option names a kind.
   std::optional<RecoverySupervisor> supervisor_;
 };

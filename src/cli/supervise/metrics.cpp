@@ -12,6 +12,7 @@
 #include <prometheus/registry.h>
 
 #include "cli/log.hpp"
+#include "cli/supervise/job_metrics.hpp"
 
 namespace ql3::cli {
 
@@ -56,18 +57,25 @@ struct Metrics::Registered {
   prometheus::Exposer server;
 };
 
-Metrics::Metrics(const std::string& address) {
+Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns)
+    : jobs_(std::make_shared<JobMetrics>(dsns)) {
   try {
     registered_ = std::make_unique<Registered>(address);
   } catch (const std::exception&) {
     throw std::invalid_argument(fmt::format("cannot listen on \"{}\" for metrics", address));
   }
+  registered_->server.RegisterCollectable(jobs_);
   for (const int port : registered_->server.GetListeningPorts()) {
     log::info("metrics on port {}", port);
   }
 }
 
 Metrics::~Metrics() = default;
+
+bool Metrics::stop() {
+  registered_.reset();
+  return jobs_->finish_reads();
+}
 
 void Metrics::count(int cell, const PassReport& report) {
   Registered& to = *registered_;

@@ -3,18 +3,21 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "client/supervisor.hpp"
 
 namespace ql3::cli {
 
+class JobMetrics;
+
 // Serves /metrics on `address` ("127.0.0.1:9188", "[::1]:9188"; port 0: any, see the log) for
-// as long as it lives, on a thread of its own. It never touches a database: a scrape costs
-// nobody anything. Thread rule: any thread.
+// as long as it lives, on a thread of its own. A scrape also reads JobMetrics from `dsns`.
+// Thread rule: any thread.
 class Metrics {
  public:
   // std::invalid_argument when it cannot listen there.
-  explicit Metrics(const std::string& address);
+  Metrics(const std::string& address, const std::vector<std::string>& dsns);
   ~Metrics();
   Metrics(const Metrics&) = delete;
   Metrics& operator=(const Metrics&) = delete;
@@ -22,8 +25,12 @@ class Metrics {
   // Counts what a pass did. `cell` is the number of its database.
   void count(int cell, const PassReport& report);
 
+  // Stops serving, and must be the last call. False if a read hangs and would block the destructor.
+  bool stop();
+
  private:
   struct Registered;
+  std::shared_ptr<JobMetrics> jobs_;
   std::unique_ptr<Registered> registered_;
 };
 

@@ -45,7 +45,15 @@ SELECT to_json(ARRAY(SELECT fresh FROM difference WHERE gone IS NULL LIMIT 10000
 Synchronizer::Synchronizer(ConnectionOptions queue, ConnectionOptions control,
                            const std::vector<Source>& sources)
     : queue_(std::move(queue)), control_(std::move(control)) {
-  for (const Source& source : sources) kinds_.push_back({source});
+  for (const Source& source : sources) {
+    kinds_.push_back({source});
+    unmirrored_[source.kind] = false;
+  }
+}
+
+bool Synchronizer::has_unmirrored_jobs() const {
+  return std::any_of(unmirrored_.begin(), unmirrored_.end(),
+                     [](const auto& kind) { return kind.second.load(); });
 }
 
 Result Synchronizer::control(const char* statement, const std::vector<Parameter>& parameters) {
@@ -138,6 +146,7 @@ void Synchronizer::pull(const Source& source) {
       fmt::arg("jobs", jobs), fmt::arg("known", presets::sql_literal(here.text(0, 0))),
       fmt::arg("alive", presets::sql_literal(here.text(0, 1))),
       fmt::arg("requested", presets::sql_literal(here.text(0, 2)))));
+  unmirrored_.at(source.kind) = there.integer(0, 2) > 0;
   control(R"(
       WITH noted AS (
         INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4) ON CONFLICT (kind)

@@ -2,6 +2,8 @@
 // the requests of operator commands.
 #pragma once
 
+#include <atomic>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +23,8 @@ class Synchronizer {
   void start();
   // Does what is due. A failure makes the kind unreadable, with the reason.
   void step() noexcept;
+  // Whether the last pull left out the jobs of live workers. Any thread may call this.
+  bool has_unmirrored_jobs() const;
 
  private:
   struct Tracked {
@@ -38,6 +42,7 @@ class Synchronizer {
   Remote queue_;
   Connection control_;
   std::vector<Tracked> kinds_;
+  std::map<std::string, std::atomic<bool>> unmirrored_;
 };
 
 }  // namespace ql3::cli::watch

@@ -24,7 +24,7 @@ tests:
         alertname: Ql3SupervisorSilent
         exp_alerts:
           - exp_labels: {severity: page, cell: "1"}
-            exp_annotations: {summary: "a supervisor has ended no pass for 3 minutes", runbook: "docs/oncall.md#ql3supervisorsilent"}
+            exp_annotations: {summary: "a supervisor has finished no pass for 3 minutes", runbook: "docs/oncall.md#ql3supervisorsilent"}
   - name: Ql3OwnerVanished
     interval: 1m
     input_series:
@@ -37,7 +37,7 @@ tests:
         alertname: Ql3OwnerVanished
         exp_alerts:
           - exp_labels: {severity: page, kind: job}
-            exp_annotations: {summary: "claims ran out and nobody takes them over", runbook: "docs/oncall.md#ql3ownervanished"}
+            exp_annotations: {summary: "claims expired and no supervisor took them over", runbook: "docs/oncall.md#ql3ownervanished"}
   - name: Ql3BacklogOverdue
     interval: 1m
     input_series:
@@ -50,7 +50,7 @@ tests:
         alertname: Ql3BacklogOverdue
         exp_alerts:
           - exp_labels: {severity: page, kind: job}
-            exp_annotations: {summary: "a target has been due for 10 minutes", runbook: "docs/oncall.md#ql3backlogoverdue"}
+            exp_annotations: {summary: "a check has been due for 10 minutes", runbook: "docs/oncall.md#ql3backlogoverdue"}
   - name: Ql3Parked
     interval: 1m
     input_series:
@@ -62,7 +62,7 @@ tests:
         alertname: Ql3Parked
         exp_alerts:
           - exp_labels: {severity: ticket, kind: job}
-            exp_annotations: {summary: "targets wait for a person", runbook: "docs/oncall.md#ql3parked"}
+            exp_annotations: {summary: "parked jobs need operator action", runbook: "docs/oncall.md#ql3parked"}
   - name: Ql3FailsAgainAndAgain
     interval: 1m
     input_series:
@@ -74,7 +74,7 @@ tests:
         alertname: Ql3FailsAgainAndAgain
         exp_alerts:
           - exp_labels: {severity: ticket, kind: job}
-            exp_annotations: {summary: "a target has failed 5 times or more", runbook: "docs/oncall.md#ql3failsagainandagain"}
+            exp_annotations: {summary: "the check of a job has failed 5 times or more", runbook: "docs/oncall.md#ql3failsagainandagain"}
   - name: Ql3SourceOrStoreFails
     interval: 1m
     input_series:
@@ -86,7 +86,7 @@ tests:
         alertname: Ql3SourceOrStoreFails
         exp_alerts:
           - exp_labels: {severity: page, cell: "2"}
-            exp_annotations: {summary: "a supervisor meets store errors or blind sources", runbook: "docs/oncall.md#ql3sourceorstorefails"}
+            exp_annotations: {summary: "a supervisor reports database errors or unreadable sources", runbook: "docs/oncall.md#ql3sourceorstorefails"}
   - name: Ql3Fenced
     interval: 1m
     input_series:
@@ -110,7 +110,7 @@ tests:
         alertname: Ql3DispatchOverdue
         exp_alerts:
           - exp_labels: {severity: page, standing: overdue}
-            exp_annotations: {summary: "a dispatch outlived its writer and nobody judges it", runbook: "docs/oncall.md#ql3dispatchoverdue"}
+            exp_annotations: {summary: "a dispatch is overdue and has no outcome", runbook: "docs/oncall.md#ql3dispatchoverdue"}
   - name: Ql3DispatchUnknown
     interval: 1m
     input_series:
@@ -122,7 +122,7 @@ tests:
         alertname: Ql3DispatchUnknown
         exp_alerts:
           - exp_labels: {severity: ticket, standing: unknown}
-            exp_annotations: {summary: "nobody can tell what became of a dispatch", runbook: "docs/oncall.md#ql3dispatchunknown"}
+            exp_annotations: {summary: "the outcome of a dispatch is unknown", runbook: "docs/oncall.md#ql3dispatchunknown"}
   - name: Ql3DispatchConflict
     interval: 1m
     input_series:
@@ -134,7 +134,7 @@ tests:
         alertname: Ql3DispatchConflict
         exp_alerts:
           - exp_labels: {severity: page, standing: conflict}
-            exp_annotations: {summary: "facts about a dispatch cannot all be true", runbook: "docs/oncall.md#ql3dispatchconflict"}
+            exp_annotations: {summary: "a dispatch has conflicting outcomes", runbook: "docs/oncall.md#ql3dispatchconflict"}
   - name: Ql3DispatchHalted
     interval: 1m
     input_series:
@@ -145,7 +145,7 @@ tests:
         alertname: Ql3DispatchHalted
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "nothing new can be dispatched", runbook: "docs/oncall.md#ql3dispatchhalted"}
+            exp_annotations: {summary: "dispatch is halted", runbook: "docs/oncall.md#ql3dispatchhalted"}
   - name: Ql3HorizonHeld
     interval: 1m
     input_series:
@@ -167,7 +167,7 @@ tests:
         alertname: Ql3AuditTampered
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "the record of operators' acts was changed", runbook: "docs/oncall.md#ql3audittampered"}
+            exp_annotations: {summary: "the audit log was altered", runbook: "docs/oncall.md#ql3audittampered"}
   - name: Ql3JobsStuck
     interval: 1m
     input_series:

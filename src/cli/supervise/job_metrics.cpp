@@ -1,0 +1,134 @@
+#include "cli/supervise/job_metrics.hpp"
+
+#include <algorithm>
+#include <system_error>
+
+#include "cli/log.hpp"
+#include "cli/oncall/overview.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+constexpr std::chrono::seconds scrape_patience{2};
+constexpr std::chrono::seconds job_reading_age_max{90};
+// However often it is scraped, the endpoint keeps one backend busy for at most a fifth of the time.
+constexpr int job_reading_pause_factor = 4;
+
+enum JobGauge { gauge_up, gauge_jobs, gauge_capped, gauge_recovered, gauge_median, gauge_max };
+
+// In the order of JobGauge. docs/monitoring/queries.yaml uses the same names.
+std::vector<prometheus::MetricFamily> empty_job_gauges() {
+  constexpr auto gauge = prometheus::MetricType::Gauge;
+  return {{"ql3_source_up", "1 when the jobs of every source could be counted", gauge, {}},
+          {"ql3_source_jobs", "Jobs by state; absent while the source is unreadable", gauge, {}},
+          {"ql3_source_capped", "1 when only the oldest jobs were counted", gauge, {}},
+          {"ql3_recovery_jobs", "Recoveries measured in the last hour", gauge, {}},
+          {"ql3_recovery_median_seconds", "Median time from worker loss to requeue", gauge, {}},
+          {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}}};
+}
+
+using JobGaugeLabels = std::vector<prometheus::ClientMetric::Label>;
+
+void add_gauge_sample(prometheus::MetricFamily& family, const JobGaugeLabels& labels,
+                      double value) {
+  prometheus::ClientMetric& sample = family.metric.emplace_back();
+  sample.label = labels;
+  sample.gauge.value = value;
+}
+
+std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
+                                                      const std::string& cell) {
+  std::vector<prometheus::MetricFamily> gauges = empty_job_gauges();
+  const oncall::Overview overview = oncall::read_job_overview(connection);
+  bool all_readable = true;
+  for (const auto& [kind, counts] : overview.kinds) {
+    for (const oncall::Row& row : oncall::fetch(
+             connection,
+             "SELECT jobs, median_seconds, max_seconds FROM ql3.ql3_recovery_times($1::text)",
+             {kind})) {
+      const JobGaugeLabels labels = {{"cell", cell}, {"kind", kind}};
+      add_gauge_sample(gauges[gauge_recovered], labels, std::stod(row[0]));
+      add_gauge_sample(gauges[gauge_median], labels, std::stod(row[1]));
+      add_gauge_sample(gauges[gauge_max], labels, std::stod(row[2]));
+    }
+    all_readable &= !counts.unreadable;
+    if (counts.unreadable) continue;
+    for (const auto& [state, jobs] : counts.jobs) {
+      const JobGaugeLabels labels = {{"cell", cell}, {"kind", kind}, {"state", state}};
+      add_gauge_sample(gauges[gauge_jobs], labels, static_cast<double>(jobs));
+      add_gauge_sample(gauges[gauge_capped], labels, counts.capped ? 1 : 0);
+    }
+  }
+  add_gauge_sample(gauges[gauge_up], {{"cell", cell}}, all_readable ? 1 : 0);
+  return gauges;
+}
+
+}  // namespace
+
+JobMetrics::JobMetrics(const std::vector<std::string>& dsns) {
+  for (const std::string& dsn : dsns) {
+    ConnectionOptions options;
+    options.dsn = dsn;
+    options.application_name = "ql3 metrics";
+    databases_.emplace_back(std::to_string(databases_.size() + 1), std::move(options));
+  }
+}
+
+JobMetrics::Reading JobMetrics::Database::read() {
+  Reading reading;
+  try {
+    reading.families = read_job_gauges(connection, cell);
+  } catch (const std::exception& error) {
+    reading.failure = error.what();
+  }
+  reading.ended = Timer::now();
+  return reading;
+}
+
+void JobMetrics::Database::take_reading(Timer::time_point deadline) {
+  if (!pending.valid() || pending.wait_until(deadline) != std::future_status::ready) return;
+  Reading reading = pending.get();
+  if (!reading.failure.empty() && reading.failure != latest.failure) {
+    log::warn("cell {}: could not read the job metrics: {}", cell, reading.failure);
+  }
+  latest = std::move(reading);
+}
+
+std::vector<prometheus::MetricFamily> JobMetrics::Collect() const {
+  const Timer::time_point now = Timer::now();
+  for (Database& database : databases_) {
+    database.take_reading(now);
+    if (database.pending.valid()) continue;
+    const Timer::duration took = database.latest.ended - database.started;
+    if (now < database.latest.ended + job_reading_pause_factor * took) continue;
+    try {
+      database.pending = std::async(std::launch::async, &Database::read, &database);
+      database.started = now;
+    } catch (const std::system_error& error) {
+      log::warn("could not start a thread for the job metrics: {}", error.what());
+    }
+  }
+  std::vector<prometheus::MetricFamily> all = empty_job_gauges();
+  for (Database& database : databases_) {
+    database.take_reading(database.started + scrape_patience);
+    const Reading& reading = database.latest;
+    if (reading.families.empty() || now - reading.ended > job_reading_age_max) {
+      add_gauge_sample(all[gauge_up], {{"cell", database.cell}}, 0);
+      continue;
+    }
+    for (std::size_t at = 0; at < all.size(); ++at) {
+      const auto& samples = reading.families[at].metric;
+      all[at].metric.insert(all[at].metric.end(), samples.begin(), samples.end());
+    }
+  }
+  return all;
+}
+
+bool JobMetrics::finish_reads() const {
+  for (Database& database : databases_) database.take_reading(database.started + scrape_patience);
+  return std::none_of(databases_.begin(), databases_.end(),
+                      [](const Database& database) { return database.pending.valid(); });
+}
+
+}  // namespace ql3::cli
