@@ -215,7 +215,7 @@ TEST(TopLost, WhatWasSeenStaysAndIsCalledOld) {
   TopModel model;
   model.show(some());
   model.lost("unreachable: no connection");
-  EXPECT_TRUE(shows(model, "DATABASE LOST, this is how it stood at 12:00:00: unreachable"));
+  EXPECT_TRUE(shows(model, "DATABASE LOST, showing data from 12:00:00: unreachable"));
   EXPECT_TRUE(shows(model, "two answers"));
   model.show(some());
   EXPECT_FALSE(shows(model, "DATABASE LOST"));

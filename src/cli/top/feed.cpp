@@ -60,6 +60,7 @@ void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
     row = rows.insert(row, {job.state, job.kind, job.id, {}, job.version, 0, job.age, {}});
   }
   row->label = job.state;
+  if (!row->age) row->age = job.age;
   row->detail = fmt::format("{} (checked {})", job.reason, oncall::ago(job.check_age));
 }
 

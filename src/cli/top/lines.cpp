@@ -1,6 +1,7 @@
 // How the model looks: the lines of the screen.
 #include <algorithm>
 #include <span>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -8,6 +9,7 @@
 #include "cli/top/text_columns.hpp"
 #include "core/elapsed.hpp"
 #include "core/limits.hpp"
+#include "core/utf8.hpp"
 
 namespace ql3::cli {
 
@@ -28,9 +30,17 @@ constexpr Column columns[] = {{"state", 9, false},  {"kind", 12, false}, {"id", 
 constexpr Column narrow_columns[] = {{"state", 9, false}, {"kind", 12, false}, {"id", 10, false}};
 constexpr int all_columns_width = 140;
 
-std::span<const Column> columns_at(int width) {
-  if (width < all_columns_width) return narrow_columns;
-  return columns;
+constexpr int kind_column_width_max = 20;
+
+std::vector<Column> columns_at(int width, const oncall::Overview& overview) {
+  std::span<const Column> chosen = columns;
+  if (width < all_columns_width) chosen = narrow_columns;
+  std::vector<Column> shown(chosen.begin(), chosen.end());
+  int& kind_width = shown.at(1).width;
+  for (const auto& [kind, counts] : overview.kinds) {
+    kind_width = std::clamp(static_cast<int>(kind.size()), kind_width, kind_column_width_max);
+  }
+  return shown;
 }
 
 std::string placed(const std::string& text, const Column& in) {
@@ -38,13 +48,13 @@ std::string placed(const std::string& text, const Column& in) {
   return in_columns(fits ? fmt::format("{:>{}}", text, in.width) : text, in.width);
 }
 
-std::string title_line(int width) {
+std::string title_line(const std::vector<Column>& shown) {
   std::string line;
-  for (const Column& each : columns_at(width)) line += placed(each.name, each) + " ";
+  for (const Column& each : shown) line += placed(each.name, each) + " ";
   return line + "detail";
 }
 
-std::string line_of(const TopRow& row, int width) {
+std::string line_of(const TopRow& row, const std::vector<Column>& shown) {
   const std::string cells[] = {
       row.shown_state(),
       row.kind,
@@ -54,9 +64,25 @@ std::string line_of(const TopRow& row, int width) {
       row.age ? std::string(elapsed_text(*row.age * one_second).view()) : "-",
       row.owner.empty() ? "-" : row.owner};
   std::string line;
-  const std::span<const Column> shown = columns_at(width);
   for (std::size_t at = 0; at < shown.size(); ++at) line += placed(cells[at], shown[at]) + " ";
   return line + row.detail;
+}
+
+constexpr int reason_pane_lines = 3;
+constexpr int reason_pane_height_min = 16;
+
+// Wraps at spaces. It counts bytes, of which a character has at least as many as columns.
+void add_reason_pane(std::vector<TopLine>& lines, std::string_view text, int width) {
+  for (int line = 1; line <= reason_pane_lines; ++line) {
+    std::string_view part = text;
+    if (line < reason_pane_lines && std::cmp_greater(text.size(), width)) {
+      part = cut_text(text, static_cast<std::size_t>(width));
+      if (const std::size_t space = part.rfind(' '); space != part.npos)
+        part = part.substr(0, space + 1);
+    }
+    lines.push_back({in_columns(part, width), TopLine::Look::plain});
+    text.remove_prefix(part.size());
+  }
 }
 
 // "job: 300 alive, 2 parked; mail: no jobs"
@@ -95,19 +121,18 @@ std::vector<TopLine> TopModel::head(int width) const {
   for (const std::string& each : snapshot_.halted)
     say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);
   if (!lost_.empty()) {
-    say(fmt::format("DATABASE LOST, this is how it stood at {}: {}", snapshot_.at, lost_),
+    say(fmt::format("DATABASE LOST, showing data from {}: {}", snapshot_.at, lost_),
         TopLine::Look::alarm);
   }
-  say(title_line(width), TopLine::Look::head);
+  say(title_line(columns_at(width, snapshot_.overview)), TopLine::Look::head);
   return lines;
 }
 
 std::string TopModel::foot() const {
   switch (mode_) {
-    case Mode::filter:
-      return fmt::format("show only what has: {}_   (Enter keeps, Esc leaves)", filter_);
+    case Mode::filter: return fmt::format("filter: {}_   (Enter applies, Esc cancels)", filter_);
     case Mode::reason:
-      return fmt::format("{}release {} {} at version {}, because: {}_   (Esc leaves)",
+      return fmt::format("{}release {} {} at version {}, because: {}_   (Esc cancels)",
                          message_.empty() ? "" : message_ + "; ", wanted_->kind, wanted_->id,
                          *wanted_->version, reason_);
     case Mode::confirm:
@@ -116,23 +141,28 @@ std::string TopModel::foot() const {
     case Mode::browse: break;
   }
   if (!message_.empty()) return message_;
-  return "q quit  / filter  r release  space look now  order: a age, f failures, k kind, s state, "
-         "o owner (again: reversed)";
+  return "q quit  / filter  r release  sort: a age, f failures, k kind, s state, o owner";
 }
 
 std::vector<TopLine> TopModel::lines(int width, int height) {
   std::vector<TopLine> lines = head(width);
-  const int room = std::max(1, height - static_cast<int>(lines.size()) - 1);
+  const bool has_pane = width < all_columns_width && height >= reason_pane_height_min;
+  const int room =
+      std::max(1, height - static_cast<int>(lines.size()) - 1 - (has_pane ? reason_pane_lines : 0));
   page_ = static_cast<std::size_t>(room);
   const std::vector<const TopRow*> all = rows();
+  const std::vector<Column> shown = columns_at(width, snapshot_.overview);
   if (selected_ < first_) first_ = selected_;
   if (selected_ >= first_ + page_) first_ = selected_ - page_ + 1;
   if (first_ > 0 && first_ + page_ > all.size())
     first_ = all.size() > page_ ? all.size() - page_ : 0;
   for (std::size_t at = first_; at < first_ + page_; ++at) {
     const bool there = at < all.size();
-    lines.push_back({in_columns(there ? line_of(*all[at], width) : "", width),
+    lines.push_back({in_columns(there ? line_of(*all[at], shown) : "", width),
                      there && at == selected_ ? TopLine::Look::selected : TopLine::Look::plain});
+  }
+  if (has_pane && selected_ < all.size()) {
+    add_reason_pane(lines, all[selected_]->id + ": " + all[selected_]->detail, width);
   }
   // What is asked must be seen on any screen.
   lines.resize(static_cast<std::size_t>(std::max(0, height - 1)),
@@ -142,11 +172,12 @@ std::vector<TopLine> TopModel::lines(int width, int height) {
 }
 
 std::vector<std::string> TopModel::plain_lines() const {
-  constexpr int any_width = 160;
+  constexpr int any_width = 4096;  // more than the longest reason
   std::vector<std::string> lines;
   for (const TopLine& each : head(any_width)) lines.push_back(each.text);
   for (const TopRow* const row : rows())
-    lines.push_back(in_columns(line_of(*row, any_width), any_width));
+    lines.push_back(
+        in_columns(line_of(*row, columns_at(any_width, snapshot_.overview)), any_width));
   for (std::string& each : lines) each.erase(each.find_last_not_of(' ') + 1);
   return lines;
 }
