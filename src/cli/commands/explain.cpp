@@ -1,5 +1,4 @@
 // ql3 explain: why a target or a dispatch is in its state, and which call changes that.
-#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -11,7 +10,7 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/output.hpp"
-#include "client/pass/decision.hpp"
+#include "cli/watch/routing.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -30,7 +29,6 @@ struct Briefing {
   std::string summary;
   std::vector<std::pair<std::string, std::string>> evidence = {};
   std::vector<oncall::Suggestion> suggestions = {};
-  bool checked = false;
 };
 
 Briefing brief_job(Connection& connection, const ExplainOptions& options) {
@@ -49,15 +47,7 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                      {"run", job->run_id},
                      {"evidence", job->reason},
                      {"checked", oncall::ago(job->check_age)}},
-                    suggestions_for(*job),
-                    job->check_age.has_value()};
-  if (job->state == "unknown") {
-    briefing.evidence.emplace_back("parking",
-                                   fmt::format("at the source's failure limit; with a custom "
-                                               "probe, also on conflicting_evidence after {} "
-                                               "failures or identity_unverifiable after {}",
-                                               conflicting_retries, unverifiable_retries));
-  }
+                    suggestions_for(*job)};
   if (job->state == "unknown" && !job->worker.host.empty()) {
     briefing.suggestions.push_back({"If the whole host is gone",
                                     "requeue",
@@ -91,19 +81,11 @@ void print_briefing(const Briefing& briefing, const std::string& dsn) {
   }
 }
 
-void print_explain_details(const std::vector<oncall::Row>& rows, bool checked) {
-  const bool unclaimed = std::none_of(rows.begin(), rows.end(),
-                                      [](const oncall::Row& row) { return row[0] == "control"; });
-  bool first = true;
+void print_explain_details(const std::vector<oncall::Row>& rows, bool with_sql) {
+  fmt::print("\nDetails{}:\n", with_sql ? " (commands that begin with SELECT are for psql)" : "");
   for (const oncall::Row& row : rows) {
-    // A survey checks jobs without claiming them, and these rows would call such a job lost.
-    if (checked && unclaimed && (row[0] == "listed" || row[1].starts_with("claimable now")))
-      continue;
-    if (std::exchange(first, false)) {
-      fmt::print("\nDetails (commands that begin with SELECT are for psql):\n");
-    }
     fmt::print("{:<9} {}\n", row[0], printable(row[1]));
-    if (row.has(2)) fmt::print("{:<9}   {}\n", "", printable_command(row[2]));
+    if (with_sql && row.has(2)) fmt::print("{:<9}   {}\n", "", printable_command(row[2]));
   }
 }
 
@@ -122,7 +104,8 @@ int explain(const ExplainOptions& options) {
     if (!options.database.json) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);
-      print_explain_details(rows, briefing.checked);
+      // The private server of ql3 watch is not the database that the user can reach with psql.
+      print_explain_details(rows, !watch::is_routed());
       continue;
     }
     for (const oncall::Row& row : rows) {

@@ -12,6 +12,7 @@
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
+#include "cli/watch/request.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -102,6 +103,41 @@ void requeue_item(Connection& connection, RequeueItem& item, const RequeueOption
   }
 }
 
+std::vector<std::string> ids_with_result(const std::vector<RequeueItem>& items,
+                                         std::string_view result) {
+  std::vector<std::string> ids;
+  for (const RequeueItem& item : items) {
+    if (item.result == result) ids.push_back(item.job.id);
+  }
+  return ids;
+}
+
+// Under ql3 watch, ql3_requeue changes only the mirror.
+void await_queue_database(watch::WatcherRequest& request, std::vector<RequeueItem>& items) {
+  const auto confirmations = request.confirm_requeues(ids_with_result(items, "requeued"));
+  for (RequeueItem& item : items) {
+    if (item.result != "requeued") continue;
+    const watch::RequeueConfirmation& confirmation = confirmations.at(item.job.id);
+    item.result = confirmation.result;
+    if (confirmation.reason.empty()) continue;
+    log::warn("job {}: {}", printable(item.job.id), printable(confirmation.reason));
+  }
+}
+
+void requeue_eligible(Connection& connection, std::vector<RequeueItem>& items,
+                      const RequeueOptions& options) {
+  watch::WatcherRequest request(connection, options.kind, ids_with_result(items, "eligible"));
+  try {
+    for (RequeueItem& item : items) {
+      if (item.is_eligible()) requeue_item(connection, item, options);
+    }
+  } catch (const StoreError&) {
+    await_queue_database(request, items);
+    throw;
+  }
+  await_queue_database(request, items);
+}
+
 void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueOptions& options) {
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const auto& [job, result] : items) {
@@ -123,17 +159,17 @@ int requeue_jobs(const RequeueOptions& options) {
   Connection connection(connection_to(options.database));
   std::vector<RequeueItem> items = plan_requeue(connection, options);
   if (items.empty())
-    log::warn("no job of kind {} is on host {}", options.kind, printable(options.host));
+    log::warn("no listed job of kind {} names host {}; see ql3 status", options.kind,
+              printable(options.host));
   const bool confirmed = confirm_requeue(items, options.consent);
   try {
-    for (RequeueItem& item : items) {
-      if (confirmed && item.is_eligible()) requeue_item(connection, item, options);
-    }
+    if (confirmed) requeue_eligible(connection, items, options);
   } catch (const StoreError&) {
     print_requeue_results(items, options);
     throw;
   }
   print_requeue_results(items, options);
+  if (!ids_with_result(items, "in_doubt").empty()) return unreachable;
   const bool complete = std::all_of(items.begin(), items.end(), [](const RequeueItem& item) {
     return item.is_eligible() || item.result == "requeued";
   });

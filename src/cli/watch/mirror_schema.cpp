@@ -140,10 +140,10 @@ BEGIN
          SET verdict = NULL, error = problem, failed_at = CASE outcome WHEN 'failed' THEN now() END
        WHERE kind = job_kind AND id = job_id;
     END IF;
-    IF by_operator AND outcome <> 'applied' THEN
+    IF by_operator THEN
       UPDATE ql3_watch.requests
-         SET result = format('job %s: %s', job_id, coalesce(problem, outcome))
-       WHERE kind = job_kind AND coalesce(id, job_id) = job_id AND result IS NULL;
+         SET result = concat_ws(': ', outcome, problem)
+       WHERE kind = job_kind AND id = job_id AND result IS NULL;
     END IF;
     RETURN NEXT;
   END LOOP;

@@ -4,12 +4,13 @@
 #include <cstdlib>
 #include <initializer_list>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/queue.hpp"
+#include "cli/presets/registration.hpp"
+#include "cli/watch/request.hpp"
 #include "cli/watch/source.hpp"
 #include "cli/watch/state_directory.hpp"
 #include "client/input/names.hpp"
@@ -17,9 +18,6 @@
 namespace ql3::cli::watch {
 
 namespace {
-
-constexpr auto watcher_response_limit = std::chrono::seconds(12);
-constexpr auto watcher_lookup_limit = std::chrono::seconds(5);
 
 struct RoutedCommand {
   std::string name;
@@ -39,92 +37,25 @@ Parameter typed_option(const CLI::App& command, const char* name) {
   return option->results().back();
 }
 
-// The schema counts only if its owner holds a profile, because its tables can run code.
-bool has_mirrors(Connection& control) {
-  try {
-    return control
-               .query(R"(
-        SELECT 1 FROM pg_catalog.pg_namespace AS mirrors, pg_catalog.pg_namespace AS extension
-          JOIN pg_catalog.pg_proc AS attach ON attach.pronamespace = extension.oid
-         WHERE mirrors.nspname = 'ql3_watch' AND extension.nspname = 'ql3'
-           AND attach.proname = 'ql3_attach_source'
-           AND pg_catalog.has_function_privilege(mirrors.nspowner, attach.oid, 'EXECUTE')
-           AND NOT pg_catalog.pg_is_in_recovery())",
-                      {}, watcher_lookup_limit)
-               .rows() > 0;
-  } catch (const StoreError&) {
-    return false;  // the command reports the error itself
-  }
-}
-
-// One synchronization by the watcher, which starts after this request.
-class WatcherRequest {
- public:
-  WatcherRequest(Connection& control, const RoutedCommand& command) : control_(control) {
-    const Parameter parameters[] = {command.kind, array_parameter(command.ids)};
-    keys_ = control
-                .query(R"(
-        WITH made AS (
-          INSERT INTO ql3_watch.requests (request, kind, id)
-          SELECT pg_catalog.gen_random_uuid(), kind, id FROM ql3_watch.unmirrored_jobs
-            LEFT JOIN pg_catalog.unnest($2::text[]) AS id ON pg_catalog.octet_length(id) <= 255
-           WHERE kind = coalesce($1, kind) RETURNING request)
-        SELECT pg_catalog.array_agg(request) FROM made)",
-                       parameters, act_limit)
-                .optional_text(0, 0);
-  }
-
-  bool concerns_a_mirror() const { return keys_.has_value(); }
-
-  bool wait() {
-    const Clock::Time deadline = BootClock::now() + watcher_response_limit;
-    while (read().text(0, 0) == "f") {
-      if (BootClock::now() > deadline) return false;
-      std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    }
-    return true;
-  }
-
-  // Why an operator's verdict since the request was not applied.
-  Parameter result() { return read().optional_text(0, 1); }
-
- private:
-  Result read() {
-    return control_.query(
-        "SELECT pg_catalog.bool_and(served), pg_catalog.max(result)"
-        " FROM ql3_watch.requests WHERE request = ANY ($1)",
-        {&keys_, 1}, act_limit);
-  }
-
-  Connection& control_;
-  Parameter keys_;
-};
-
 int run_with_watcher(const RoutedCommand& command, const Run& run) {
   Connection control(connection_to(command.database));
-  if (!has_mirrors(control)) {
+  WatcherRequest before(control, command.kind, command.ids);
+  if (!before.concerns_a_mirror()) {
     control.drop();
     return run();
   }
-  WatcherRequest before(control, command);
-  if (!before.concerns_a_mirror()) return run();
   // A pause must not wait for a database that is down.
   if (command.name != "pause" && !before.wait()) {
     log::warn("\"ql3 watch\" could not refresh its copy of the queue");
   }
   const int code = run();
-  if (command.name == "explain" || command.dry_run) return code;
-
-  if (!WatcherRequest(control, command).wait()) {
-    log::error("the queue's database has not confirmed this change; {}",
-               command.name == "requeue" ? "check the job with \"ql3 explain\""
-                                         : "\"ql3 watch\" will store it there as soon as it can");
-    return unreachable;
-  }
-  const Parameter result = before.result();
-  if (command.name != "requeue" || !result) return code;
-  log::error("the queue's database did not confirm the requeue: {}", *result);
-  return not_converged;
+  // ql3 requeue waits for the result of each job itself.
+  if (command.is({"explain", "requeue"}) || command.dry_run) return code;
+  if (WatcherRequest(control, command.kind).wait()) return code;
+  log::error(
+      "the queue's database has not confirmed this change; "
+      "\"ql3 watch\" will store it there as soon as it can");
+  return unreachable;
 }
 
 int detach_watched(const RoutedCommand& command, const Run& run) {
@@ -172,6 +103,15 @@ std::shared_ptr<PrivateAddress> running_private_server(const std::string& dsn) {
   }
 }
 
+bool depends_on_watcher(const DatabaseOptions& database) {
+  try {
+    Connection queue(connection_to(database));
+    return !presets::has_extension(queue) && !registered_sources(queue).empty();
+  } catch (const StoreError&) {
+    return false;  // the command's own error is reported instead
+  }
+}
+
 // Set at most once, before the command runs.
 Parameter& replaced_dsn() {
   static Parameter dsn;
@@ -179,6 +119,8 @@ Parameter& replaced_dsn() {
 }
 
 }  // namespace
+
+bool is_routed() { return replaced_dsn().has_value(); }
 
 std::string typed_dsn(const std::string& dsn) { return replaced_dsn().value_or(dsn); }
 
@@ -215,7 +157,16 @@ Run route_command(CLI::App& command, Run run) {
     dsn->run_callback();
   }
   return [routed, run, address, needs_watcher] {
-    return needs_watcher ? run_with_watcher(routed, run) : run();
+    try {
+      return needs_watcher ? run_with_watcher(routed, run) : run();
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::not_ready || !depends_on_watcher(routed.database)) throw;
+      throw StoreError(StoreCode::not_ready,
+                       "\"ql3 watch\" is not running for this database on this host, as this user "
+                       "and with this QL3_STATE_DIR. "
+                       "Without a watcher, the jobs of dead workers are not requeued. Start it, "
+                       "run this command where it runs, or pass its --control database as --dsn");
+    }
   };
 }
 

@@ -10,6 +10,9 @@ namespace ql3::cli::watch {
 // never routed.
 Run route_command(CLI::App& command, Run run);
 
+// Whether the command was pointed at a private server.
+bool is_routed();
+
 // The value of --dsn before it was routed, for the commands that ql3 suggests.
 std::string typed_dsn(const std::string& dsn);
 

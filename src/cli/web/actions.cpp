@@ -1,4 +1,5 @@
 // Confirming and performing an operator's action.
+#include "cli/watch/request.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 
@@ -111,7 +112,17 @@ class ActionReport {
     items_.emplace_back(item);
   }
 
+  // The control database of ql3 watch has the change, but the queue's database may not.
+  void add_unconfirmed(Values item) {
+    unconfirmed_ = true;
+    item.insert_or_assign("summary", "It may still take effect. Check before you repeat it.");
+    item.erase("state");
+    item.emplace("outcome", "The queue's database has not confirmed this.");
+    items_.emplace_back(item);
+  }
+
   Page page() const {
+    if (unconfirmed_) return {"results", "Not confirmed", {{"items", items_}}, 504};
     if (succeeded_ == items_.size()) return {"results", "Done", {{"items", items_}}};
     return {"results",
             succeeded_ == 0 ? "Nothing was changed" : "Partly done",
@@ -122,25 +133,60 @@ class ActionReport {
  private:
   ValueList items_;
   std::size_t succeeded_ = 0;
+  bool unconfirmed_ = false;
 };
 
+struct JobActionResult {
+  std::string id;
+  std::string result;
+  std::string rejection;
+};
+
+JobActionResult try_job_action(const Visit& visit, const WebAction& action,
+                               const oncall::Job& shown) {
+  try {
+    const std::string result = act_on_job(visit, action, shown);
+    return {shown.id, result,
+            result == "not_waiting" ? "it is neither parked nor waiting for a retry"
+                                    : oncall::rejection_text(result)};
+  } catch (const StoreError& error) {
+    if (error.server().message.empty() || error.code() == StoreCode::denied ||
+        error.code() == StoreCode::shutting_down)
+      throw;
+    return {shown.id, "failed", error.server().message};
+  }
+}
+
 Page perform_on_jobs(const Visit& visit, const WebAction& action) {
+  const std::string kind = visit.fields.require("kind");
+  const std::vector<oncall::Job> jobs = selected_jobs(visit.fields);
+  std::vector<std::string> ids;
+  for (const oncall::Job& job : jobs) ids.push_back(job.id);
+  watch::WatcherRequest request(visit.connection, kind, ids);
+  request.wait();
+
+  std::vector<JobActionResult> results;
+  std::vector<std::string> requeued;
+  for (const oncall::Job& shown : jobs) {
+    results.push_back(try_job_action(visit, action, shown));
+    if (results.back().result == "requeued") requeued.push_back(shown.id);
+  }
+  const auto confirmations = request.confirm_requeues(requeued);
+  const bool stored =
+      action.name == "requeue" || watch::WatcherRequest(visit.connection, kind).wait();
+
   ActionReport report;
-  for (const oncall::Job& shown : selected_jobs(visit.fields)) {
-    std::string result;
-    std::string rejection;
-    try {
-      result = act_on_job(visit, action, shown);
-      rejection = result == "not_waiting" ? "it is neither parked nor waiting for a retry"
-                                          : oncall::rejection_text(result);
-    } catch (const StoreError& error) {
-      if (error.server().message.empty() || error.code() == StoreCode::denied ||
-          error.code() == StoreCode::shutting_down)
-        throw;
-      rejection = error.server().message;
+  for (auto& [id, result, rejection] : results) {
+    if (result == "requeued") {
+      result = confirmations.at(id).result;
+      rejection = confirmations.at(id).reason;
     }
-    const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
-    report.add(job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id), result, rejection);
+    if (result == "in_doubt" || (!stored && rejection.empty())) {
+      report.add_unconfirmed(values_of_unlisted(kind, id));
+      continue;
+    }
+    const auto job = oncall::read_job(visit.connection, kind, id);
+    report.add(job ? values_of(*job) : values_of_unlisted(kind, id), result, rejection);
   }
   return report.page();
 }
@@ -184,7 +230,12 @@ Page perform_action(const Visit& visit) {
   if (action.scope == ActionScope::jobs) return perform_on_jobs(visit, action);
   const std::string result = act_on_subject(visit, action);
   ActionReport report;
-  report.add(action_subject(visit, action), result, oncall::rejection_text(result));
+  if (action.scope == ActionScope::kind &&
+      !watch::WatcherRequest(visit.connection, visit.fields.require("kind")).wait()) {
+    report.add_unconfirmed(action_subject(visit, action));
+  } else {
+    report.add(action_subject(visit, action), result, oncall::rejection_text(result));
+  }
   return report.page();
 }
 

@@ -1,10 +1,14 @@
 // One job, and one dispatch attempt.
+#include <fmt/format.h>
+
+#include "cli/watch/request.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {
 
 namespace {
 
+constexpr std::size_t timeline_events_max = 50;
 constexpr const char* timeline_events = R"sql(
   (SELECT judged_at AS at, owner AS actor,
           CASE WHEN result = 'concluded' AND kind = 'dispatch' THEN 'Recorded as ' || verdict
@@ -12,28 +16,39 @@ constexpr const char* timeline_events = R"sql(
                WHEN result = 'expired' THEN 'Claim expired'
                WHEN result = 'failed' THEN 'Requeue failed'
                WHEN result = 'parked' OR disposition = 'manual' THEN 'Parked'
-               WHEN times > 1 THEN pg_catalog.concat('Checked ', times, ' times')
                ELSE 'Checked' END AS event,
-          coalesce(note, evidence ->> 'summary') AS note, evidence::text
-     FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT 50)
+          coalesce(note, evidence ->> 'summary') AS note, evidence::text, times
+     FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT $3::integer)
   UNION ALL
-  SELECT at, actor, 'Operator action: ' || action, reason, NULL
+  SELECT at, actor, 'Operator action: ' || action, reason, NULL, 1
     FROM ql3.audit WHERE kind = $1::text AND id = $2::text)sql";
+
+bool is_same_check(const oncall::Row& one, const oncall::Row& other) {
+  return one[0] == "Checked" && other[0] == "Checked" && one[2] == other[2];
+}
 
 ValueList read_timeline(Connection& connection, const std::string& kind, const std::string& id) {
   const std::string statement =
       "SELECT event, actor, note, evidence,"
       " pg_catalog.to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS'), " +
-      oncall::age_of("at") + " FROM (" + timeline_events + ") AS events ORDER BY at DESC LIMIT 50";
+      oncall::age_of("at") + ", times FROM (" + timeline_events +
+      ") AS events ORDER BY at DESC LIMIT $3::integer";
   ValueList events;
-  for (const oncall::Row& row : oncall::fetch(connection, statement, {kind, id})) {
-    events.emplace_back(Values{{"event", row[0]},
-                               {"actor", row[1]},
-                               {"note", row[2]},
-                               {"evidence", row[3]},
-                               {"has_evidence", row.has(3)},
-                               {"at", row[4]},
-                               {"when", oncall::ago(row.age(5))}});
+  const std::vector<oncall::Row> rows =
+      oncall::fetch(connection, statement, {kind, id, std::to_string(timeline_events_max)});
+  for (std::size_t next = 0; next < rows.size();) {
+    const oncall::Row& row = rows[next++];
+    std::int64_t times = row.number(6);
+    while (next < rows.size() && is_same_check(row, rows[next])) times += rows[next++].number(6);
+    const char* const capped = next == timeline_events_max ? "+" : "";
+    events.emplace_back(
+        Values{{"event", times > 1 ? fmt::format("{} {}{} times", row[0], times, capped) : row[0]},
+               {"actor", row[1]},
+               {"note", row[2]},
+               {"evidence", row[3]},
+               {"has_evidence", row.has(3)},
+               {"at", row[4]},
+               {"when", oncall::ago(row.age(5))}});
   }
   return events;
 }
@@ -52,10 +67,19 @@ void add_detail_sections(Values& values, const Visit& visit, const std::string& 
 
 }  // namespace
 
+std::optional<oncall::Job> find_job(Connection& connection, const std::string& kind,
+                                    const std::string& id) {
+  if (auto job = oncall::read_job(connection, kind, id)) return job;
+  watch::WatcherRequest request(connection, kind, {id});
+  if (!request.concerns_a_mirror()) return std::nullopt;
+  if (!request.wait()) throw HttpError(504, "ql3 watch could not look up this job in the queue.");
+  return oncall::read_job(connection, kind, id);
+}
+
 Page job_screen(const Visit& visit) {
   const std::string kind = visit.fields.require("kind");
   const std::string id = visit.fields.require("id");
-  const std::optional<oncall::Job> job = oncall::read_job(visit.connection, kind, id);
+  const std::optional<oncall::Job> job = find_job(visit.connection, kind, id);
   Values values = job ? values_of(*job) : values_of_unlisted(kind, id);
   if (job && job->age) values.emplace("listed_since", oncall::ago(job->age));
   add_detail_sections(values, visit, kind, id,

@@ -1,6 +1,7 @@
 // The list of jobs, and search results.
 #include <algorithm>
 
+#include "cli/oncall/overview.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 
@@ -34,10 +35,21 @@ std::size_t requested_page(const Fields& fields) {
   return std::stoul(text);
 }
 
+// "12 more jobs" if ql3 watch leaves that many out of the list.
+ValueList omitted_jobs(Connection& connection, const std::string& kind, const std::string& state) {
+  ValueList omitted;
+  if (!state.empty() && state != "alive") return omitted;
+  for (const oncall::Row& row : oncall::read_unmirrored_jobs(connection)) {
+    if (row[0] == kind && row.number(1) > 0)
+      omitted.emplace_back(oncall::counted(row.number(1), "more job"));
+  }
+  return omitted;
+}
+
 void search_kind(Connection& connection, const std::string& kind, const std::string& id,
                  ValueList& found) {
   try {
-    if (const auto job = oncall::read_job(connection, kind, id)) {
+    if (const auto job = find_job(connection, kind, id)) {
       found.emplace_back(values_of(*job));
     } else if (!oncall::fetch(
                     connection,
@@ -89,6 +101,7 @@ Page jobs_screen(const Visit& visit) {
            {"q", query["q"]},
            {"host", query["host"]},
            {"jobs", rows},
+           {"omitted", omitted_jobs(visit.connection, kind, query["state"])},
            {"has_jobs", !rows.empty()},
            {"page", std::to_string(page)},
            {"here", page_link(page)},

@@ -15,6 +15,10 @@ struct Visit {
   const std::string& dsn;  // for suggested commands
 };
 
+// Also finds a healthy job that ql3 watch has not mirrored.
+std::optional<oncall::Job> find_job(Connection& connection, const std::string& kind,
+                                    const std::string& id);
+
 Page overview_screen(const Visit& visit);
 Page jobs_screen(const Visit& visit);
 Page job_screen(const Visit& visit);

@@ -1,5 +1,6 @@
 #include "cli/web/site.hpp"
 
+#include "cli/watch/routing.hpp"
 #include "cli/web/screens.hpp"
 #include "client/store_error.hpp"
 
@@ -23,8 +24,7 @@ constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"
     " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
     " pg_catalog.current_setting('transaction_read_only') = 'on',"
-    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE'),"
-    " pg_catalog.to_regnamespace('ql3_watch') IS NOT NULL";
+    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE')";
 
 const WebRoute& find_web_route(const Request& request) {
   for (const WebRoute& route : web_routes) {
@@ -33,6 +33,12 @@ const WebRoute& find_web_route(const Request& request) {
     throw HttpError(405, std::string("This address accepts only ") + route.method + ".");
   }
   throw HttpError(404, "This page does not exist.");
+}
+
+const char* http_error_title(int status) {
+  if (status == 401) return "Login required";
+  if (status == 404) return "Not found";
+  return status == 504 ? "No response" : "Request rejected";
 }
 
 Page database_error_page(const StoreError& error, const Request& request) {
@@ -48,9 +54,11 @@ Page database_error_page(const StoreError& error, const Request& request) {
     case StoreCode::not_possible: return page(409, "Not possible now");
     default: break;
   }
+  const bool watcher_stopped = watch::is_routed() && error.code() == StoreCode::unreachable;
+  if (watcher_stopped) message = "Without a watcher, the jobs of dead workers are not requeued";
   if (request.path == "/act")
     message += ". The action may have been applied: check before you repeat it.";
-  return page(503, "The database is unavailable");
+  return page(503, watcher_stopped ? "ql3 watch is not running" : "The database is unavailable");
 }
 
 }  // namespace
@@ -96,8 +104,10 @@ Page Site::open_screen(const Request& request) {
 
   Page page = route.screen({connection, request.fields, options_.dsn});
   page.values.emplace(
-      "session", Values{{"role", session[0]}, {"database", session[1]}, {"read_at", session[2]}});
-  page.values.emplace("relayed", request.path == "/act" && session.flag(5));
+      "session",
+      Values{{"role", session[0]},
+             {"database", watch::is_routed() ? "the private server of ql3 watch" : session[1]},
+             {"read_at", session[2]}});
   page.values.emplace("standby", standby);
   page.values.emplace("can_act", options_.allow_actions && is_operator && !standby);
   page.values.emplace("token", access_.form_token());
@@ -118,10 +128,8 @@ Response Site::handle(const Request& request) {
     if (request.method == "GET" && request.path == "/login") return access_.log_in(request);
     page = open_screen(request);
   } catch (const HttpError& error) {
-    return render({"error",
-                   error.status == 401 ? "Login required" : "Request rejected",
-                   {{"message", error.what()}},
-                   error.status});
+    return render(
+        {"error", http_error_title(error.status), {{"message", error.what()}}, error.status});
   } catch (const StoreError& error) {
     page = database_error_page(error, request);
   }

@@ -1,6 +1,6 @@
 {"confirm", R"asset(
 <h1>{{page_title}}?</h1>
-<p class="lead">{{consequence}}</p>
+<p class="consequence">{{consequence}}</p>
 <div class="card">
   {{#items}}
   <div class="item">

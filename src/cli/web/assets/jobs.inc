@@ -46,6 +46,9 @@
 </form>
 {{/has_jobs}}
 {{^has_jobs}}<p class="card muted">No listed job matches.</p>{{/has_jobs}}
+{{#omitted}}
+<p class="muted">Not listed: {{.}} with a live worker. ql3 watch only counts these; use the search box to open one by its id.</p>
+{{/omitted}}
 <nav class="bar" aria-label="Pages">
   {{#has_previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/has_previous}}
   <span class="muted">Page {{page}}</span>

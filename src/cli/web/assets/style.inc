@@ -28,6 +28,7 @@ a { color: var(--accent); }
 small, footer, dt, th, .muted, .lead, .item p { color: var(--muted); }
 pre, code, small, footer, th { font-size: .82rem; }
 pre { margin: .3rem 0 .8rem; padding: .6rem .8rem; border-radius: 6px; background: #8882; white-space: pre-wrap; }
+.consequence { margin: .6rem 0 1rem; padding-left: .8rem; border-left: 4px solid var(--warn); font-weight: 600; }
 .lead { margin-bottom: 1.2rem; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
 .skip:not(:focus) { position: absolute; top: -5rem; }
@@ -49,9 +50,9 @@ header form { width: 19rem; margin-left: auto; }
 .bar { display: flex; flex-wrap: wrap; align-items: center; gap: .6rem; }
 .actions { margin-top: 1rem; }
 .end { margin-left: auto; }
-.item { display: grid; grid-template-columns: 6.5rem 1fr auto; align-items: baseline; gap: .2rem 1rem; }
+.item { display: grid; grid-template-columns: fit-content(20rem) 1fr auto; align-items: baseline; gap: .2rem 1rem; }
 .card > .item + .item { margin-top: .5rem; padding-top: .5rem; border-top: 1px solid var(--line); }
-.problem { border-left: 4px solid var(--tone); color: inherit; text-decoration: none; }
+.problem { grid-template-columns: 6.5rem 1fr auto; border-left: 4px solid var(--tone); color: inherit; text-decoration: none; }
 .problem:hover { border-color: var(--tone); }
 .badge {
   justify-self: start; padding: .1rem .6rem; border: 1px solid; border-radius: 1rem; color: var(--tone, var(--muted));
@@ -65,7 +66,7 @@ dl { display: grid; grid-template-columns: 6rem 1fr; align-items: baseline; gap:
 table.card { width: 100%; padding: 0; border-spacing: 0; }
 th, td { min-width: 7.5rem; padding: .55rem 1rem; text-align: left; vertical-align: top; }
 td { border-top: 1px solid var(--line); }
-td:nth-child(3) { min-width: 11rem; }
+@media (min-width: 1000px) { td:nth-child(3) { min-width: 16rem; } }
 .timeline { margin: 0 0 0 .4rem; padding: 0; border-left: 2px solid var(--line); list-style: none; }
 .timeline li { position: relative; margin-bottom: .9rem; padding-left: 1.2rem; }
 .timeline li::before {
@@ -94,6 +95,10 @@ button.primary { border-color: var(--accent); background: var(--accent); color: 
   tr { display: grid; grid-template-columns: 1fr auto; gap: .2rem; padding: .7rem 1rem; }
   tr + tr { border-top: 1px solid var(--line); }
   td { min-width: 0; padding: 0; border: 0; }
+  td:nth-child(3)::before { content: "worker "; color: var(--muted); }
+  td:nth-child(even) { text-align: right; }
+  .timeline small { display: block; }
+  section .bar small { order: 1; width: 100%; }
   td:last-child { grid-column: 1 / -1; }
 }
 )asset"},
