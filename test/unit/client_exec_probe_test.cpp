@@ -92,7 +92,7 @@ TEST_F(ExecProbeTest, CrashesAreNoAnswer) {
 TEST_F(ExecProbeTest, WhatItSaysOnStandardErrorIsKeptShort) {
   const ProbeAnswer answer =
       run("echo 'cannot reach the provider' >&2; head -c 3000000 /dev/zero >&2; exit 2");
-  EXPECT_EQ(answer.reason.substr(0, 51), "exit status 2; stderr: cannot reach the provider  ");
+  EXPECT_EQ(answer.reason.substr(0, 50), "exit status 2; stderr: cannot reach the provider  ");
   EXPECT_LT(answer.reason.size(), 600U);
 }
 
