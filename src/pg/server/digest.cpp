@@ -53,6 +53,7 @@ void digest_of(const void* bytes, std::size_t size, unsigned char (&digest)[dige
   Datum const input = bytea_datum(static_cast<const unsigned char*>(bytes), size);
   Datum const hashed = call([&] { return DirectFunctionCall1(sha256_bytea, input); });
   std::memcpy(digest, VARDATA_ANY(DatumGetPointer(hashed)), digest_size);
+  call([&] { pfree(DatumGetPointer(input)); });
 }
 
 token random_token() {
@@ -64,7 +65,14 @@ token random_token() {
   return made;
 }
 
-request_bytes::request_bytes() : buffer_(call([] { return makeStringInfo(); })) {}
+// A batch builds one request per job, and makeStringInfo() would reserve 1 kB for each.
+request_bytes::request_bytes()
+    : buffer_(call([] {
+        auto* const small = static_cast<StringInfo>(palloc0(sizeof(StringInfoData)));
+        small->maxlen = 256;
+        small->data = static_cast<char*>(palloc(static_cast<Size>(small->maxlen)));
+        return small;
+      })) {}
 
 void request_bytes::append(const char* bytes, std::size_t size) {
   // With enough room this cannot fail, so no call() is needed. (One byte is for the terminating zero.)

@@ -9,40 +9,7 @@ namespace ql3::pg {
 
 namespace {
 
-#define QL3_SOURCE_COLUMNS                                                                                  \
-  "SELECT s.kind, s.generation, s.relation_schema, s.relation_name, s.relation_owner, s.transition_schema," \
-  "       s.transition_name, s.max_failures, s.max_hold, coalesce(k.version_floor, 0), k.paused_reason,"    \
-  "       s.relation_owner_id, s.of_extension"                                                              \
-  "  FROM ql3.recovery_sources AS s LEFT JOIN ql3.recovery_kinds AS k ON k.kind = s.kind"
-
-constinit statement all_sources{QL3_SOURCE_COLUMNS " WHERE s.attached ORDER BY s.kind"};
-constinit statement one_source{QL3_SOURCE_COLUMNS " WHERE s.kind = $1 AND s.attached", TEXTOID};
-constinit statement floor_of_kind{"SELECT version_floor FROM ql3.recovery_kinds WHERE kind = $1", TEXTOID};
-
 constinit statement known_kind{"SELECT 1 FROM ql3.recovery_sources WHERE kind = $1", TEXTOID};
-
-std::optional<std::string_view> kept(std::optional<std::string_view> text) {
-  if (!text) return std::nullopt;
-  return keep_text(*text);
-}
-
-source read_source(const rows& found, int at) {
-  source one;
-  one.kind = keep_text(found.text(at, 1));
-  one.generation = found.number(at, 2);
-  one.schema = keep_text(found.text(at, 3));
-  one.name = keep_text(found.text(at, 4));
-  one.owner = keep_text(found.text(at, 5));
-  one.transition_schema = kept(found.maybe_text(at, 6));
-  one.transition_name = kept(found.maybe_text(at, 7));
-  one.max_failures = found.maybe_number32(at, 8);
-  if (!found.is_null(at, 9)) one.max_hold = found.number(at, 9);
-  one.version_floor = found.number(at, 10);
-  one.paused = kept(found.maybe_text(at, 11));
-  one.owner_id = DatumGetObjectId(found.datum(at, 12));
-  one.of_extension = found.boolean(at, 13);
-  return one;
-}
 
 [[noreturn]] void refuse_unknown(std::string_view kind) {
   throw error(sqlstate::undefined_object,
@@ -88,31 +55,13 @@ std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int 
   return kinds;
 }
 
-per_source<source> attached_sources() {
-  per_source<source> attached;
-  rows const found = all_sources.run(params());
-  for (int at = 0; at < found.size() && attached.size() < attached.capacity(); ++at)
-    attached.push_back(read_source(found, at));
-  // ql3_attach_source() keeps to the limit, but restoring the dumps of two databases can exceed it. The first sources
-  // stay in use.
-  if (static_cast<std::size_t>(found.size()) > attached.size())
-    warn(sqlstate::program_limit_exceeded,
-         (message_text<256>() << found.size() - 1 << " sources are attached, of which " << sources_max
-                              << " are used at a time: left out from kind " << quoted{found.text(sources_max + 1, 1)}
-                              << " on")
-             .view(),
-         "Specify the kinds, or detach some with ql3.ql3_detach_source(kind).");
-  return attached;
-}
-
 per_source<source> sources_of(const std::optional<bounded<std::string_view>>& kinds, const granted_kinds& mine) {
   if (!kinds) mine.require_some();
   else
     for (std::string_view kind : *kinds) mine.require(kind);
-  per_source<source> const attached = attached_sources();
   per_source<source> chosen;
   if (!kinds) {
-    for (const source& each : attached)
+    for (const source& each : attached_sources())
       if (mine.has(each.kind)) chosen.push_back(each);
     // With nothing but the built-in kind attached this is an error, unless the caller has no other kind: forgetting to
     // attach must not look like an empty page.
@@ -122,24 +71,11 @@ per_source<source> sources_of(const std::optional<bounded<std::string_view>>& ki
     return chosen;
   }
   for (std::string_view kind : *kinds) {
-    bool known = false;
-    for (const source& each : attached)
-      if (each.kind == kind) {
-        known = true;
-        chosen.push_back(each);
-      }
-    std::optional<source> const left_out =
-        known || attached.size() < attached.capacity() ? std::nullopt : source_of(kind);
-    if (left_out && chosen.size() < chosen.capacity()) chosen.push_back(*left_out);
-    else if (!known) refuse_unknown(kind);
+    std::optional<source> const named = source_of(kind);
+    if (!named || chosen.size() == chosen.capacity()) refuse_unknown(kind);
+    chosen.push_back(*named);
   }
   return chosen;
-}
-
-std::optional<source> source_of(std::string_view kind) {
-  rows const found = one_source.run(params().text(kind));
-  if (found.empty()) return std::nullopt;
-  return read_source(found, 0);
 }
 
 void refuse_paused(const source& which) {
@@ -161,11 +97,6 @@ per_source<source> unpaused(const per_source<source>& sources, bool all_kinds) {
          (message_text<256>() << "kind " << quoted{each.kind} << " is paused and was skipped").view(),
          "Resume it with ql3.ql3_resume(kind, reason).");
   return open;
-}
-
-std::int64_t current_floor(std::string_view kind) {
-  rows const found = floor_of_kind.run(params().text(kind));
-  return found.empty() ? 0 : found.number(0, 1);
 }
 
 const source* page_sources::of(std::string_view kind) {

@@ -151,8 +151,8 @@ class own_table {
     CurrentResourceOwner = present;
   }
   void prepare_writes();
-  // The row of these values in `slot`: what is generated is made, and all constraints are tested. REQUIRES: inside a
-  // leaf.
+  // The row of these values in `slot`: what is generated is made, and all constraints are tested. Frees `all`.
+  // REQUIRES: inside a leaf.
   void fill(TupleTableSlot* slot, const row_values& all);
   static HeapTuple copy_of(TupleTableSlot* slot);
   HeapTuple by_statement(const char* verb, HeapTuple before, const changes& to);

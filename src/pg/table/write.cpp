@@ -86,6 +86,8 @@ void own_table::fill(TupleTableSlot* slot, const row_values& all) {
   ExecClearTuple(slot);
   memcpy(slot->tts_values, all.values, count * sizeof(Datum));
   memcpy(slot->tts_isnull, all.nulls, count * sizeof(bool));
+  pfree(all.values);
+  pfree(all.nulls);
   ExecStoreVirtualTuple(slot);
   TupleConstr* const constraints = table_->rd_att->constr;
   if (constraints == nullptr) return;
