@@ -99,12 +99,15 @@ SELECT j.id,
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
 DECLARE
+  queue constant text := 'default';  -- for a table without this column
+  channel constant text := (parse_ident('@schema@.river_job'))[1] || '.river_insert';
   job record;
-  death record;
-  rescues numeric := 0;
+  death @schema@.@prefix@_deaths;
 BEGIN
-  SELECT * INTO job
+  SELECT id, queue, state, attempt, max_attempts, scheduled_at, finalized_at, errors, metadata
+    INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND state = 'running'
      AND attempt = judged_run::integer AND attempted_at = judged_lost_at
@@ -116,9 +119,12 @@ BEGIN
 
   job.errors := array_append(job.errors, jsonb_build_object(
     'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
-  IF jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number' THEN
-    rescues := job.metadata ->> 'river:rescue_count';
-  END IF;
+  job.metadata := job.metadata
+    || CASE WHEN jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number'
+            THEN jsonb_build_object('river:rescue_count',
+                                    (job.metadata ->> 'river:rescue_count')::numeric + 1)
+            ELSE '{"river:rescue_count": 1}'
+       END;
 
   IF job.metadata ->> 'cancel_attempted_at' IS NOT NULL THEN
     job.state := 'cancelled';
@@ -130,9 +136,9 @@ BEGIN
     job.state := 'available';
     job.scheduled_at := now();
     -- PostgreSQL rejects a longer channel name, so River cannot be listening on one.
-    PERFORM pg_notify(channel, jsonb_build_object('queue', to_jsonb(job) -> 'queue')::text)
-       FROM concat((parse_ident('@schema@.river_job'))[1], '.river_insert') AS channel
-      WHERE octet_length(channel) < 64;
+    IF octet_length(channel) < 64 THEN
+      PERFORM pg_notify(channel, format('{"queue": %s}', to_json(job.queue)));
+    END IF;
   ELSE
     job.state := 'retryable';
     job.scheduled_at := now() + least(cardinality(job.errors), 300) ^ 4
@@ -144,7 +150,7 @@ BEGIN
          scheduled_at = job.scheduled_at,
          finalized_at = job.finalized_at,
          errors = job.errors,
-         metadata = metadata || jsonb_build_object('river:rescue_count', rescues + 1)
+         metadata = job.metadata
    WHERE id = job.id;
   RETURN true;
 END $$;

@@ -17,15 +17,25 @@ DECLARE
   death @schema@.@prefix@_deaths;
   total integer;
 BEGIN
-  DELETE FROM @schema@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
-  total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
   INSERT INTO @schema@.@prefix@_deaths
-  VALUES (job, total, (last_attempt OR total >= max_deaths) IS TRUE, now())
+  VALUES (job, 1, (last_attempt OR max_deaths <= 1) IS TRUE, now())
+      ON CONFLICT DO NOTHING
   RETURNING * INTO death;
+  IF NOT FOUND THEN
+    DELETE FROM @schema@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
+    total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
+    INSERT INTO @schema@.@prefix@_deaths
+    VALUES (job, total, (last_attempt OR total >= max_deaths) IS TRUE, now())
+    RETURNING * INTO death;
+  END IF;
 
-  DELETE FROM @schema@.@prefix@_deaths
-   WHERE ctid = ANY (ARRAY(SELECT ctid FROM @schema@.@prefix@_deaths
-                            WHERE died_at < now() - interval '30 days'
-                            LIMIT 100 FOR UPDATE SKIP LOCKED));
+  -- Once is enough for a batch of jobs.
+  IF current_setting('@cache@_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM set_config('@cache@_pruned', 'on', true);
+    DELETE FROM @schema@.@prefix@_deaths
+     WHERE ctid = ANY (ARRAY(SELECT ctid FROM @schema@.@prefix@_deaths
+                              WHERE died_at < now() - interval '30 days'
+                              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+  END IF;
   RETURN death;
 END $$;
