@@ -172,7 +172,9 @@ class ProcessWorkerProbe final : public WorkerProbe {
     const std::lock_guard lock(mutex_);
     if (fresh || !containers_ || BootClock::now() - scanned_ > proc_scan_age_max) {
       scanned_ = BootClock::now();
-      containers_ = std::make_shared<const ContainerPids>(read_container_pids());
+      const ContainerPids none;
+      containers_ = std::make_shared<const ContainerPids>(
+          read_container_pids(containers_ ? *containers_ : none));
     }
     return containers_;
   }

@@ -65,6 +65,16 @@ std::vector<std::string> list_proc_pids(std::error_code& error) {
   return names;
 }
 
+// Empty if the process is gone. Clears `complete` if it exists but cannot be inspected.
+std::vector<std::int64_t> read_namespace_pids(const std::string& pid, bool& complete) {
+  constexpr std::string_view label = "\nNSpid:";
+  const ProcFile status = read_proc_file(fmt::format("/proc/{}/status", pid));
+  if (status.error != 0 && status.error != ENOENT && status.error != ESRCH) complete = false;
+  const std::size_t line = status.text.find(label);
+  if (line == std::string::npos) return {};
+  return proc_numbers(std::string_view(status.text).substr(line + label.size()));
+}
+
 }  // namespace
 
 std::string read_host_name() {
@@ -121,19 +131,19 @@ std::string read_pid_namespace(std::int64_t pid) {
   return namespace_number(read_proc_link(fmt::format("/proc/{}/ns/pid", pid)));
 }
 
-ContainerPids read_container_pids() {
-  constexpr std::string_view label = "\nNSpid:";
+ContainerPids read_container_pids(const ContainerPids& previous) {
   ContainerPids result;
   result.complete = access("/proc/1/status", R_OK) == 0;
   std::error_code error;
   for (const std::string& name : list_proc_pids(error)) {
-    const ProcFile status = read_proc_file(fmt::format("/proc/{}/status", name));
-    if (status.error != 0 && status.error != ENOENT && status.error != ESRCH) {
-      result.complete = false;
-    }
-    const std::size_t line = status.text.find(label);
-    if (line == std::string::npos) continue;
-    const auto pids = proc_numbers(std::string_view(status.text).substr(line + label.size()));
+    struct stat directory {};
+    const bool identified = stat(("/proc/" + name).c_str(), &directory) == 0;
+    const ContainerPids::ProcessKey key(name, directory.st_ino, directory.st_ctim.tv_nsec);
+    const auto known = previous.namespace_pids.find(key);
+    const std::vector<std::int64_t> pids = known != previous.namespace_pids.end()
+                                               ? known->second
+                                               : read_namespace_pids(name, result.complete);
+    if (identified && !pids.empty()) result.namespace_pids.emplace(key, pids);
     if (pids.size() > 1) result.pids.emplace(pids.back(), pids.front());
   }
   if (error) result.complete = false;

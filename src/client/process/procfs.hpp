@@ -6,6 +6,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
+#include <vector>
 
 #include "client/process/facts.hpp"
 
@@ -32,9 +34,15 @@ struct ContainerPids {
   // From the PID that a process knows itself by to its PID here.
   std::multimap<std::int64_t, std::int64_t> pids;
   bool complete = true;
+
+  // The NSpid line of every process, which never changes. The key is the PID with the inode number
+  // and time of its /proc directory, because a process that reuses a PID gets a new inode.
+  using ProcessKey = std::tuple<std::string, std::uint64_t, std::int64_t>;
+  std::map<ProcessKey, std::vector<std::int64_t>> namespace_pids;
 };
 
-ContainerPids read_container_pids();
+// Always lists /proc anew, but reads the status only of processes that `previous` does not have.
+ContainerPids read_container_pids(const ContainerPids& previous);
 
 // The tags that `ql3 run` has put into the environment of the processes that this one may inspect.
 std::set<std::string> read_wrapper_tags();
