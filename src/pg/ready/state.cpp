@@ -85,14 +85,14 @@ void check_shared_memory(readiness& to) {
 // A target whose versions are used up is parked, so only parked ones are read. After a new start it gets versions that
 // it had before, but its tokens are new, so no old claim is valid.
 constinit statement used_up{R"sql(
-  SELECT format('target %s of kind %s has version %s: hardly one is left', id, kind, version),
-         format('Start it anew, as the owner of the extension: '
+  SELECT format('job %s of kind %s has version %s: the versions are almost exhausted', id, kind, version),
+         format('Reset it, as the owner of the extension: '
                 'DELETE FROM ql3.judgements WHERE kind = %1$L AND id = %2$L; '
                 'DELETE FROM ql3.run_recovery_controls WHERE kind = %1$L AND id = %2$L;', kind, id)
     FROM (SELECT * FROM ql3.run_recovery_controls WHERE state = 'manual' LIMIT 10000) AS parked WHERE version > $1
   UNION ALL
-  SELECT format('kind %s gives versions above %s only: hardly one is left', kind, version_floor),
-         format('Put it right, as the owner of the extension: UPDATE ql3.recovery_kinds SET version_floor = '
+  SELECT format('kind %s assigns only versions above %s: the versions are almost exhausted', kind, version_floor),
+         format('Reset it, as the owner of the extension: UPDATE ql3.recovery_kinds SET version_floor = '
                 '(SELECT coalesce(max(version), 0) FROM ql3.judgements WHERE kind = %1$L AND version <= %2$s) '
                 'WHERE kind = %1$L;', kind, $1)
     FROM ql3.recovery_kinds WHERE version_floor > $1
@@ -139,8 +139,7 @@ bool report_source(readiness& to, const source& each) {
   if (each.transition_name && is_transition_gone(each)) {
     to.bad(which,
            (detail << "its transition " << *each.transition_schema << "." << *each.transition_name
-                   << "(text,text,timestamptz,text,jsonb) does not exist, so that nothing can be "
-                      "concluded")
+                   << "(text,text,timestamptz,text,jsonb) does not exist, so no job can be requeued")
                .view(),
            "Create the function again, or detach and attach with another one.");
     return true;
@@ -149,7 +148,7 @@ bool report_source(readiness& to, const source& each) {
   if (has_legacy_transition) to.bad(which, (detail << legacy_transition::risk).view(), legacy_transition::remedy);
   if (is_for_superusers(now)) {
     to.bad(which, superusers_only(each.kind, each.schema, each.name, now.owner).view(),
-           "Give view and transition to the owner of the tables (ALTER ... OWNER TO), then attach again.");
+           "Transfer the view and transition to the owner of the tables (ALTER ... OWNER TO), then attach again.");
     return true;
   }
   return has_legacy_transition;

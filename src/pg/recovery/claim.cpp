@@ -94,7 +94,8 @@ void return_held(result_set& result, const remembered_page& page, const token& w
     held.push_back({*row, from == sources.end() ? nullptr : &*from});
   }
   if (held.empty())
-    throw error(sqlstate::invalid_parameter, "the page of this token is over", "Use a new token for each new claim.");
+    throw error(sqlstate::invalid_parameter, "the page of this token is over",
+                "The batch of this token has ended. Use a new token.");
   std::sort(held.begin(), held.end(), [](const held_target& a, const held_target& b) {
     return std::tie(a.row.lost_at, a.row.kind, a.row.id) < std::tie(b.row.lost_at, b.row.kind, b.row.id);
   });

@@ -24,7 +24,7 @@ constexpr std::int64_t stamp_drift_max = 20'000;
 // Due rows that turn out to have left their source are put aside in steps of a page, at most this often per kind.
 constexpr int due_rounds_max = 8;
 
-constexpr std::string_view no_version_left = "no version is left: ql3.ql3_ready() says how to start anew";
+constexpr std::string_view no_version_left = "no version is left: ql3.ql3_ready() shows how to reset it";
 
 // How often what some kinds left over is shared by the others.
 constexpr int share_rounds = 4;
@@ -335,15 +335,15 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
   if (is_overdue && !changed && !has_new_evidence(before)) {
     count = add_failure(count);
     if (exhausted(count, from.max_failures))
-      return park(reader, before, count, before.detail.value_or("who was named to look next did not"));
+      return park(reader, before, count, before.detail.value_or("the preferred supervisor did not check the job"));
   }
   if (before.control.st == state::claimed && !changed) {
     count = add_failure(count);
     if (exhausted(count, from.max_failures))
-      return park(reader, before, count, "owner vanished: its claims ran out as often as max_failures allows");
+      return park(reader, before, count, "owner vanished: expired claims reached max_failures");
     if (vanished_too_often(before, count, clock_now()))
       return park(reader, before, count,
-                  "owner vanished: its claims ran out with several owners in a row, as if it ended whoever judges it");
+                  "owner vanished: the claims of several owners in a row expired, so the job may be crashing them");
   }
   std::optional<std::int64_t> const next = next_version(before.control.version, floors_[reader], timeline_);
   if (!next) return park(reader, before, count, no_version_left);

@@ -209,7 +209,7 @@ HeapTuple own_table::by_statement(const char* verb, HeapTuple before, const chan
       appendStringInfo(&statement, "%s%s = $%d", at == 0 ? " WHERE " : " AND ", what_->columns[at], at + 1);
     int const code = SPI_execute_with_args(statement.data, count, types, values, nulls, false, 0);
     MemoryContextSwitchTo(memory);
-    if (code < 0) elog(ERROR, "a write of ql3 failed: %s", SPI_result_code_string(code));
+    if (code < 0) elog(ERROR, "could not write to a ql3 table: %s", SPI_result_code_string(code));
     if (SPI_processed != 1)
       ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                       errmsg("a trigger or rule prevents ql3 from writing \"%s\"", what_->name),
