@@ -114,6 +114,12 @@ std::vector<Settled> PgClaimStore::settle_page(const Holder& holder,
 std::vector<Concluded> PgClaimStore::conclude_page(const Holder& holder,
                                                    std::span<const Conclusion> conclusions,
                                                    Clock::Length limit) {
+  return conclude_batch(connection_, holder, conclusions, limit);
+}
+
+std::vector<Concluded> conclude_batch(Connection& connection, const Holder& holder,
+                                      std::span<const Conclusion> conclusions,
+                                      Clock::Length limit) {
   static constexpr Word<Concluded> known[] = {
       {"concluded", Concluded::concluded}, {"stale", Concluded::stale},
       {"fenced", Concluded::fenced},       {"failed", Concluded::failed},
@@ -123,7 +129,7 @@ std::vector<Concluded> PgClaimStore::conclude_page(const Holder& holder,
   parameters.push_back(column(conclusions, [](const Conclusion& one) { return one.verdict; }));
   parameters.push_back(
       column(conclusions, [](const Conclusion& one) { return unless_empty(one.evidence); }));
-  return page_words(connection_.query(conclude_statement, parameters, limit), conclusions, known);
+  return page_words(connection.query(conclude_statement, parameters, limit), conclusions, known);
 }
 
 std::vector<GivenBack> PgClaimStore::give_back(const Holder& holder, std::span<const Held> held,

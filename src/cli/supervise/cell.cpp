@@ -101,6 +101,9 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                 stores.claims != nullptr ? *stores.claims : claims_,
                 std::bind_front(&Presence::may_run, &presence_), listener(number)),
       has_unlisted_jobs_(stores.has_unlisted_jobs) {
+  if (stores.claims == nullptr) {
+    surveyor_.share_conclusions(std::bind_front(&PgSurveyStore::conclude_page, &surveys_));
+  }
   const std::vector<std::string> kinds = named_kinds(options, probes);
   if (!kinds.empty()) assemble(kinds);
 }

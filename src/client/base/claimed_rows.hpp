@@ -1,4 +1,4 @@
-// What ql3_claim and ql3_claim_jobs have in common: their first parameters and their rows.
+// The SQL calls that the claim store and the survey store share.
 #pragma once
 
 #include <string>
@@ -16,5 +16,9 @@ std::vector<Parameter> claim_parameters(const ClaimRequest& request, const Claim
 // A statement that selects from `call` the columns that read_claimed() expects.
 std::string select_claimed(std::string_view call);
 std::vector<ClaimedTarget> read_claimed(const Result& result);
+
+// Calls ql3_conclude_page.
+std::vector<Concluded> conclude_batch(Connection& connection, const Holder& holder,
+                                      std::span<const Conclusion> conclusions, Clock::Length limit);
 
 }  // namespace ql3

@@ -225,7 +225,7 @@ void KindSurvey::log_changes() {
     if (unknown == std::exchange(worker.logged_unknown, unknown)) continue;
     tell(
         listener_, unknown ? Level::warning : Level::info,
-        fmt::format("{} worker {} {}: {}", kind_, identity,
+        fmt::format("{} worker {} {}: {}", kind_, identity == "{}" ? "(unidentified)" : identity,
                     unknown ? "cannot be verified" : "can be checked again", worker.result.reason));
   }
 }

@@ -105,6 +105,13 @@ std::vector<ClaimedTarget> PgSurveyStore::claim_jobs(const ClaimRequest& request
             parameters, limit));
 }
 
+std::vector<Concluded> PgSurveyStore::conclude_page(const Holder& holder,
+                                                    std::span<const Conclusion> conclusions,
+                                                    Clock::Length limit) {
+  const std::lock_guard lock(mutex_);
+  return conclude_batch(connection_, holder, conclusions, limit);
+}
+
 bool PgSurveyStore::report(const std::string& owner, const std::string& kind,
                            std::chrono::seconds valid_for, const WorkerResults& results) {
   std::vector<Parameter> workers, states, reasons, afters, befores;

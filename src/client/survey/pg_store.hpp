@@ -29,6 +29,11 @@ class PgSurveyStore : public SurveyStore {
   void record_sightings(const std::string& kind, const SightingsByName& sightings,
                         std::span<const std::string> used_names) override;
 
+  // This connection is idle while a batch is concluded, so it can take a part of it.
+  std::vector<Concluded> conclude_page(const Holder& holder,
+                                       std::span<const Conclusion> conclusions,
+                                       Clock::Length limit);
+
  private:
   Result query(const std::string& statement, const std::vector<Parameter>& parameters,
                Clock::Length limit = std::chrono::seconds(10));

@@ -20,6 +20,9 @@ constexpr int survey_spacing_factor = 4;
 constexpr int survey_failures_max = 5;
 constexpr Clock::Length confirmed_sightings_age_max = std::chrono::milliseconds(250);
 constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
+// A smaller batch is not worth a second commit.
+constexpr std::size_t split_batch_min = 64;
+constexpr Clock::Length split_pause = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -237,6 +240,27 @@ std::vector<ClaimedTarget> Surveyor::claim(const ClaimRequest& request, const Cl
   std::vector<ClaimedTarget> claimed = store_.claim_jobs(request, last_jobs_, token, limit);
   claimed_ = true;
   return claimed;
+}
+
+std::vector<Concluded> Surveyor::conclude_page(const Holder& holder,
+                                               std::span<const Conclusion> conclusions,
+                                               Clock::Length limit) {
+  const auto is_surveyed = [this](const Conclusion& job) {
+    return std::any_of(kinds_.begin(), kinds_.end(),
+                       [&](const Watched& kind) { return kind.name == job.held.kind; });
+  };
+  if (!second_connection_ || conclusions.size() < split_batch_min ||
+      clock_.now() < split_resumes_ ||
+      !std::all_of(conclusions.begin(), conclusions.end(), is_surveyed)) {
+    return claims_.conclude_page(holder, conclusions, limit);
+  }
+  // The pause stays after an error or a postponed job: the halves may be waiting for the same rows.
+  split_resumes_ = clock_.now() + split_pause;
+  std::vector<Concluded> results =
+      conclude_in_halves(claims_, second_connection_, holder, conclusions, limit);
+  if (std::find(results.begin(), results.end(), Concluded::later) == results.end())
+    split_resumes_ = {};
+  return results;
 }
 
 }  // namespace ql3

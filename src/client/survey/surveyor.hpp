@@ -11,6 +11,7 @@
 #include <string>
 
 #include "client/survey/kind_survey.hpp"
+#include "client/survey/split_conclusions.hpp"
 #include "client/survey/stored_memory.hpp"
 
 namespace ql3 {
@@ -36,6 +37,9 @@ class Surveyor final : public ClaimStore {
   // Surveys the kind from now on. Returns the probe that the supervisor uses under a claim.
   std::shared_ptr<Probe> add(const std::string& kind, std::shared_ptr<WorkerProbe> probe);
 
+  // Lets a second connection conclude half of each large batch of surveyed jobs.
+  void share_conclusions(ConcludeBatch second) { second_connection_ = std::move(second); }
+
   // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
   void survey(std::stop_token stop);
 
@@ -54,9 +58,7 @@ class Surveyor final : public ClaimStore {
   }
   std::vector<Concluded> conclude_page(const Holder& holder,
                                        std::span<const Conclusion> conclusions,
-                                       Clock::Length limit) override {
-    return claims_.conclude_page(holder, conclusions, limit);
-  }
+                                       Clock::Length limit) override;
   std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,
                                    Clock::Length limit) override {
     return claims_.give_back(holder, held, limit);
@@ -93,6 +95,8 @@ class Surveyor final : public ClaimStore {
   std::optional<ClaimToken> last_token_;
   NamedJobs last_jobs_;
   bool claimed_ = false;
+  ConcludeBatch second_connection_;
+  Clock::Time split_resumes_;
   std::list<Watched> kinds_;
 };
 
