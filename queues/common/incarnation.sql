@@ -212,6 +212,7 @@ DECLARE
   backend record;
   tag text;
   owned boolean;
+  last_request timestamptz;
   waiting boolean;
 BEGIN
   FOR dead IN SELECT * FROM @schema@.@prefix@_incarnation_ended() LOOP
@@ -229,6 +230,19 @@ BEGIN
                  AND backend.client_addr IS NOT DISTINCT FROM dead.client_addr
                  AND backend.backend_start >= dead.started_at
                  AND @schema@.@prefix@_incarnation_has_job(tag);
+
+        -- The worker may also have used a pooler at its own address, which can leave the tag to
+        -- another client. The worker's sessions are silent. After an exit they also end by
+        -- themselves, unless a statement is running or on its way.
+        last_request := coalesce(backend.query_start, backend.backend_start);
+        waiting := waiting OR owned AND last_request < dead.ended_at;
+        IF dead.how = 'exited' THEN
+          owned := owned AND last_request < dead.ended_at
+                   AND dead.ended_at < clock_timestamp() - interval '1 second'
+                   AND backend.state <> 'idle in transaction';
+        ELSE
+          owned := owned AND last_request < clock_timestamp() - dead.lease / 3;
+        END IF;
       ELSE
         -- A pooler cannot pass on a connection inside a transaction block, and it discards one
         -- whose client disconnected during a statement.
