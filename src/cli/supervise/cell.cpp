@@ -209,7 +209,7 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
       return !code;
     });
     if (code) return *code;
-    const Clock::Time next = boot_clock().now() + jittered(options_.interval);
+    const Clock::Time next = boot_clock().now() + surveyor_.poll_pause();
     pulse_.beat(next);
     if (!surveyor_.wait(next, shutdown.drain)) {
       return is_for_good() ? done : not_converged;

@@ -230,6 +230,14 @@ void KindSurvey::log_changes() {
   }
 }
 
+std::int64_t KindSurvey::running_jobs() const {
+  std::int64_t jobs = 0;
+  for (const auto& [identity, worker] : workers_) {
+    if (!worker.batches.empty()) jobs += worker.load.jobs;
+  }
+  return jobs;
+}
+
 WorkerResults KindSurvey::results(Clock::Time now) const {
   WorkerResults all;
   // Beyond the limit, idle workers are left out first. Jobs of the others then show as unchecked.

@@ -36,6 +36,9 @@ class KindSurvey {
   // For ql3.workers.
   WorkerResults results(Clock::Time now) const;
 
+  // The number of jobs that the last survey read.
+  std::int64_t running_jobs() const;
+
  private:
   struct Tracked {
     Workload load;

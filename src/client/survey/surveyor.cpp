@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "client/base/retry.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3 {
@@ -20,6 +21,10 @@ constexpr int survey_spacing_factor = 4;
 constexpr int survey_failures_max = 5;
 constexpr Clock::Length confirmed_sightings_age_max = std::chrono::milliseconds(250);
 constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
+// Reading many jobs is the main cost of supervision, so they are polled less often. The limit keeps
+// recovery within two seconds for deaths that cause no event.
+constexpr std::int64_t large_survey_jobs = 5'000;
+constexpr Milliseconds large_survey_pause_max{1500};
 // A smaller batch is not worth a second commit.
 constexpr std::size_t split_batch_min = 64;
 constexpr Clock::Length split_pause = std::chrono::minutes(1);
@@ -178,6 +183,15 @@ void Surveyor::note_failure(Watched& kind, const std::exception& error) {
   tell(listener_, Level::warning,
        fmt::format("could not survey kind {}, so each of its jobs is claimed in turn: {}",
                    kind.name, has_message ? store->server().message : error.what()));
+}
+
+Clock::Length Surveyor::poll_pause() const {
+  const Clock::Length usual = jittered(options_.interval);
+  std::int64_t jobs = 0;
+  for (const Watched& kind : kinds_) jobs += kind.survey.running_jobs();
+  if (jobs < large_survey_jobs) return usual;
+  return std::max<Clock::Length>(usual,
+                                 std::min(options_.interval * 3 / 2, large_survey_pause_max));
 }
 
 bool Surveyor::wait(Clock::Time until, std::stop_token stop) {

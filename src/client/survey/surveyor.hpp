@@ -43,6 +43,9 @@ class Surveyor final : public ClaimStore {
   // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
   void survey(std::stop_token stop);
 
+  // How long to wait before the next survey, unless an event comes first.
+  Clock::Length poll_pause() const;
+
   // Waits until `until`, or until there is reason for an earlier pass. False after `stop`.
   bool wait(Clock::Time until, std::stop_token stop);
 
