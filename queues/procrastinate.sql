@@ -67,6 +67,10 @@ DECLARE
   -- {application_name, host, pid, incarnation}, cached in the session until the name changes
   worker text[] := nullif(current_setting('@cache@', true), '');
 BEGIN
+  -- Tested here because PostgreSQL compiles a trigger's condition for every statement.
+  IF OLD.status = 'doing' THEN
+    RETURN NULL;
+  END IF;
   IF worker[1] IS DISTINCT FROM current_setting('application_name') THEN
     SELECT ARRAY[current_setting('application_name'), host, pid::text,
                  @schema@.@prefix@_incarnation()]
@@ -87,7 +91,7 @@ END $$;
 
 DROP TRIGGER IF EXISTS ql3_taken ON @table@;
 CREATE TRIGGER ql3_taken AFTER UPDATE OF status ON @table@
-  FOR EACH ROW WHEN (NEW.status = 'doing' AND OLD.status <> 'doing')
+  FOR EACH ROW WHEN (NEW.status = 'doing')
   EXECUTE FUNCTION @schema@.@prefix@_taken();
 
 -- Include: truncate
