@@ -217,6 +217,14 @@ class Once:
         same(self.run(request) if word == "not_sent" else word, "done", "is not used, and a new one is")
         self.is_over(request, "a permission that comes too late")
 
+    def refused_permit(self):
+        """An operator closes the attempt between its claim and its permit."""
+        request, client = self.accident("first", PERMIT, lambda _: query(
+            self.stage, "SELECT ql3.ql3_dispatch_override(attempt, state, 'succeeded', 'done manually') "
+                        "FROM ql3.ql3_dispatch_observe(%s, 'item')", f"request-{self.count}"))
+        client.ended()
+        self.is_over(request, "a refused permit", calls=0)
+
     def killed_at_every_step(self):
         for function in STEPS:
             for when in ("first", "after"):
@@ -452,7 +460,7 @@ class Once:
         main(*(getattr(self, name) for name in sys.argv[1:] or own + SCENARIOS))
 
 
-SCENARIOS = ("outcomes", "halted", "eight_at_once", "answers_lost_late_and_twice", "an_answer_after_giving_up",
+SCENARIOS = ("outcomes", "halted", "eight_at_once", "answers_lost_late_and_twice", "an_answer_after_giving_up", "refused_permit",
              "killed_at_every_step", "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends",
              "a_row_that_a_failover_lost", "a_failover_in_the_call", "extended_while_it_runs", "frozen", "cancelled",
              "cancelled_at_every_step", "nested", "through_a_pooler", "by_chance")

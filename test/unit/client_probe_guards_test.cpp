@@ -1,0 +1,144 @@
+// Each test starts from a worker that is judged dead, and adds one reason for doubt.
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "client/incarnation/evidence.hpp"
+#include "client/kubernetes/rules.hpp"
+#include "client/kubernetes/status_rules.hpp"
+#include "client/process/rules.hpp"
+
+namespace ql3 {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct MissingProcessGuards : testing::Test {
+  void SetUp() override {
+    host.here = {"web1", "machine", "boot", "4026531836", {}};
+    host.clocks.observe(WallClocks::Source::database, 1000h, 2h, 1ms);
+    subject.host = "web1";
+    subject.pid = 7;
+    subject.started_at = 999h;
+    ASSERT_EQ(verdict(), Verdict::not_running);
+  }
+  Verdict verdict() const { return judge_process(subject, host, pid).answer.verdict; }
+
+  HostFacts host;
+  Worker subject;
+  PidFacts pid;
+};
+
+TEST_F(MissingProcessGuards, AmbiguousHostName) {
+  subject.host = host.here.host = "localhost";
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+TEST_F(MissingProcessGuards, ProcessBarelyYoungerThanTheJob) {
+  pid.processes = {{7, 1h + 1min, {}}};
+  EXPECT_EQ(verdict(), Verdict::not_running);
+  pid.processes.front().started = 1h + 1500ms;
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+TEST_F(MissingProcessGuards, WrapperOnAnotherHost) {
+  subject.incarnation = "tag";
+  subject.incarnation_state = "running";
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+TEST_F(MissingProcessGuards, JobOlderThanTheContainer) {
+  host.here.pid_namespace = "4026532000";
+  host.here.created = 90min;
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+TEST_F(MissingProcessGuards, HiddenProcesses) {
+  pid.hidden = PidFacts::Hidden::other_processes;
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+struct MissingPodGuards : testing::Test {
+  void SetUp() override {
+    const Clock::Time now(1000h);
+    subject.pod = "worker-abcde";
+    subject.started_at = 990h;
+    cluster.nodes["node"] = {kube::Node::State::ready, {}, 1000h, false, now};
+    cluster.nodes[""] = cluster.nodes["node"];
+    space.name = "jobs";
+    space.listed = space.current = now - 30s;
+    sightings = {{"", "jobs", subject.pod, "uid", "node", true, 900h, {}, 999h, {}, false}};
+    ASSERT_EQ(verdict(), Verdict::not_running);
+  }
+  Verdict verdict() const {
+    return kube::judge_pods(subject, cluster, {space}, sightings).answer.verdict;
+  }
+
+  Worker subject;
+  kube::ClusterFacts cluster;
+  kube::NamespaceFacts space;
+  std::vector<kube::PodSighting> sightings;
+};
+
+TEST_F(MissingPodGuards, NeverSeen) {
+  sightings.clear();
+  EXPECT_EQ(verdict(), Verdict::unknown);
+  cluster.all_workers = true;
+  EXPECT_EQ(verdict(), Verdict::not_running);
+}
+
+TEST_F(MissingPodGuards, SeenAfterTheLastList) {
+  space.listed = Clock::Time(998h);
+  EXPECT_EQ(verdict(), Verdict::unknown);
+}
+
+TEST_F(MissingPodGuards, UnreadableNodeLease) {
+  kube::Node& node = cluster.nodes["node"];
+  node.renewed.reset();
+  node.lease_forbidden = true;
+  EXPECT_EQ(verdict(), Verdict::unknown);
+  node.read += 31s;
+  EXPECT_EQ(verdict(), Verdict::not_running);
+}
+
+struct FailedPodGuards : testing::Test {
+  void SetUp() override {
+    pod.phase = "Failed";
+    kube::Container& container = pod.containers.emplace_back();
+    container.has_exited = true;
+    container.exited_at = 1000h;
+    ASSERT_TRUE(ended());
+  }
+  bool ended() const {
+    return kube::judge_status(pod, "", {999h, {}}).is == kube::Finding::Is::ended;
+  }
+
+  kube::Pod pod;
+};
+
+TEST_F(FailedPodGuards, ExitOlderThanTheJob) {
+  pod.containers.front().exited_at = 998h;
+  EXPECT_FALSE(ended());
+}
+
+TEST_F(FailedPodGuards, ContainerStillRunning) {
+  pod.containers.emplace_back().running_since = 900h;
+  EXPECT_FALSE(ended());
+}
+
+TEST(WrapperGuards, UnreleasedIncarnation) {
+  const auto verdict = [](const std::string& state) {
+    Worker subject;
+    subject.incarnation = "tag";
+    subject.incarnation_state = state;
+    return incarnation_evidence(subject).value_or(ProbeAnswer()).verdict;
+  };
+  EXPECT_EQ(verdict("expired"), Verdict::not_running);
+  EXPECT_EQ(verdict("lapsed"), Verdict::unknown);
+  EXPECT_EQ(verdict(""), Verdict::unknown);
+}
+
+}  // namespace
+}  // namespace ql3
