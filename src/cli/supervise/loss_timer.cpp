@@ -30,12 +30,13 @@ void add_missing_since(std::string& evidence, UnixTime time) {
 void LossTimer::recall(Connection& connection, const std::string& kind, Clock::Length limit) {
   const Parameter parameters[] = {kind};
   const Result rows = connection.query(
-      "SELECT worker, EXTRACT(epoch FROM alive_at)::bigint FROM ql3.ql3_last_alive($1::text)",
+      "SELECT worker, (EXTRACT(epoch FROM alive_at) * 1e6)::bigint FROM "
+      "ql3.ql3_last_alive($1::text)",
       parameters, limit);
   const std::lock_guard lock(mutex_);
   for (int row = 0; row < rows.rows(); ++row) {
     Times& times = times_[loss_timer_key(worker_of_columns(std::string(rows.text(row, 0))))];
-    times.alive = std::max<UnixTime>(times.alive, std::chrono::seconds(rows.integer(row, 1)));
+    times.alive = std::max(times.alive, UnixTime(rows.integer(row, 1)));
   }
 }
 
