@@ -1,5 +1,7 @@
 #include "pg/oncall/job_state.hpp"
 
+#include <algorithm>
+
 namespace ql3::pg {
 
 namespace {
@@ -12,9 +14,21 @@ constinit statement select_running_supervisor{"SELECT 1 FROM ql3.supervisors WHE
                                               TEXTOID};
 
 constinit statement select_worker_check{
-    "SELECT state, reason, checked_at, fresh, alive_after, alive_before FROM ql3.workers"
+    "SELECT state, reason, checked_at, fresh, alive_after, alive_before, worker FROM ql3.workers"
     " WHERE kind = $1 AND worker = $2",
     TEXTOID, TEXTOID};
+
+constinit statement select_worker_checks{
+    "SELECT state, reason, checked_at, fresh, alive_after, alive_before, worker FROM ql3.workers"
+    " WHERE kind = $1 ORDER BY worker",
+    TEXTOID};
+
+checked_worker keep_checked_worker(const rows& found, int at) {
+  job_check check{job_state::unknown, keep_text(found.text(at, 2)), found.maybe_time(at, 3), found.boolean(at, 4)};
+  if (found.text(at, 1) == "alive") check.result = job_state::alive;
+  if (found.text(at, 1) == "dead") check.result = job_state::dead;
+  return {keep_text(found.text(at, 7)), check, found.maybe_time(at, 5), found.maybe_time(at, 6)};
+}
 
 // A claim that expired, or was parked for expiring too often, checked nothing.
 constinit statement select_last_check{
@@ -40,26 +54,34 @@ const job_check& decisive_check(const job_check& surveyed, const job_check& clai
 
 bool is_supervised(std::string_view kind) { return !select_running_supervisor.run(params().text(kind)).empty(); }
 
+void job_classifier::preload_workers() {
+  rows const found = select_worker_checks.run(params().text(kind_));
+  auto const count = static_cast<std::size_t>(found.size());
+  auto* const workers = call([&] { return static_cast<checked_worker*>(palloc(count * sizeof(checked_worker))); });
+  for (int at = 0; at < found.size(); ++at) new (workers + at) checked_worker(keep_checked_worker(found, at));
+  preloaded_ = std::span(workers, count);
+}
+
 void job_classifier::load_worker(std::string_view worker) {
-  worker_ = worker;
-  worker_check_ = {};
+  worker_ = {worker};
+  if (preloaded_) {
+    auto const precedes = [](const checked_worker& each, std::string_view name) { return each.name < name; };
+    auto const found = std::lower_bound(preloaded_->begin(), preloaded_->end(), worker, precedes);
+    if (found != preloaded_->end() && found->name == worker) worker_ = *found;
+    return;
+  }
   rows const found = select_worker_check.run(params().text(kind_).text(worker));
-  if (found.empty()) return;
-  worker_check_ = {job_state::unknown, keep_text(found.text(0, 2)), found.maybe_time(0, 3), found.boolean(0, 4)};
-  if (found.text(0, 1) == "alive") worker_check_.result = job_state::alive;
-  if (found.text(0, 1) == "dead") worker_check_.result = job_state::dead;
-  alive_after_ = found.maybe_time(0, 5);
-  alive_before_ = found.maybe_time(0, 6);
+  if (!found.empty()) worker_ = keep_checked_worker(found, 0);
 }
 
 job_check job_classifier::surveyed_check(const listed_job& job) {
-  if (job.worker != worker_) load_worker(job.worker);
-  job_check check = worker_check_;
+  if (job.worker != worker_.name) load_worker(job.worker);
+  job_check check = worker_.check;
   // A job that began after the check may belong to a new worker with the same name.
   bool const began_later = job.started_at.value_or(job.row.lost_at) > check.at;
   if (began_later && (!check.fresh || check.result == job_state::dead)) return {};
-  if (check.result != job_state::alive || (!alive_after_ && !alive_before_)) return check;
-  if (job.started_at > alive_after_ && (!alive_before_ || job.started_at < alive_before_))
+  if (check.result != job_state::alive || (!worker_.alive_after && !worker_.alive_before)) return check;
+  if (job.started_at > worker_.alive_after && (!worker_.alive_before || job.started_at < worker_.alive_before))
     check.reason = "the worker is running";
   else if (began_later) return {};
   else check.result = job_state::unknown;

@@ -28,12 +28,23 @@ struct job_status {
   std::int64_t version;
 };
 
+// A row of ql3.workers.
+struct checked_worker {
+  std::string_view name;
+  job_check check = {};
+  std::optional<instant> alive_after = {};
+  std::optional<instant> alive_before = {};
+};
+
 bool is_supervised(std::string_view kind);
 
 // Caches the last worker in the current memory context, which it must not outlive.
 class job_classifier {
  public:
   explicit job_classifier(std::string_view kind) : kind_(kind), supervised_(is_supervised(kind)) {}
+
+  // Reads all workers of the kind at once, instead of each when it is needed.
+  void preload_workers();
 
   job_status classify(const listed_job& job, const std::optional<locked_control>& control);
   job_status classify(const listed_job& job) { return classify(job, read_control(kind_, job.row.id)); }
@@ -48,10 +59,8 @@ class job_classifier {
   std::string_view kind_;
   bool supervised_;
   instant clock_ = clock_now();
-  std::string_view worker_;
-  job_check worker_check_;
-  std::optional<instant> alive_after_;
-  std::optional<instant> alive_before_;
+  checked_worker worker_;
+  std::optional<std::span<const checked_worker>> preloaded_;  // sorted by name
 };
 
 // Identifies what an operator was shown: this attempt on this worker, parked or not. A control row's version cannot do

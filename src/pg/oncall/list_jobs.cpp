@@ -16,12 +16,14 @@ constexpr std::size_t counted_jobs_max = 250'000;
 // Calls `visit(jobs, classifier)` for each batch until it returns false. Memory is released after each batch.
 template <class Visit>
 void each_job_batch(source_reader& reader, Visit&& visit) {
+  job_classifier prototype(reader.from().kind);
+  prototype.preload_workers();
   std::optional<survey_position> after;
   for (;;) {
     check_for_interrupts();
     scratch step;
     std::span<const listed_job> const jobs = read_job_batch(reader, after);
-    job_classifier classifier(reader.from().kind);
+    job_classifier classifier = prototype;  // what it caches lasts only for this batch
     if (jobs.empty() || !visit(jobs, classifier) || jobs.size() < job_batch_size) return;
     for (const listed_job& job : jobs)
       if (job.position == jobs.size() - 1)
