@@ -33,8 +33,8 @@ namespace ql3::cli {
 namespace {
 
 constexpr char supervise_codes[] =
-    "Exit codes: 0 success; 1 jobs remain; 2 usage error; 3 database not ready, or every kind it "
-    "asks for is paused; 4 database unreachable or read-only.\n"
+    "Exit codes: 0 success; 1 jobs remain; 2 usage error; 3 database not ready, or every requested "
+    "kind is paused; 4 database unreachable or read-only.\n"
     "Example: ql3 supervise --probe river=process:";
 
 // Prints the passes of all cells, a whole line at a time. Text leaves out an idle pass that is
@@ -77,7 +77,7 @@ class Printer {
       std::fputs("\n", stdout);  // fails too, and so the program says so at its end
       std::fflush(stdout);
     } else if (++lost_ == 1) {
-      log::warn("nobody reads standard output: lines are missing there");
+      log::warn("standard output is not being read: lines were dropped");
     }
   }
 
@@ -180,8 +180,8 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   const ProbeChoice probes = choose_probes(options);
 
   const ServiceManager manager;
-  const SignalWatch signals("stopping: the probe in flight may finish, the rest is given back",
-                            "stopping at once");
+  const SignalWatch signals(
+      "stopping: waiting for the running probe and releasing the other claims", "stopping at once");
   Printer printer(options, probes);
   std::optional<Metrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns);
@@ -216,14 +216,14 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
       });
     }
     if (!ends.wait(signals.shutdown().cancel)) {
-      leave_behind("ending while a database is still waited for: its claims run out",
+      leave_behind("exiting while a database is unresponsive: its claims will expire",
                    std::max<int>(ends.worst(), not_converged));
     }
   }
   const bool abandoned = std::any_of(cells.begin(), cells.end(),
                                      [](const Cell& cell) { return cell.abandoned_probes() > 0; });
   if (abandoned) {
-    leave_behind("a probe that ignored its cancellation ends with the program", ends.worst());
+    leave_behind("exiting without waiting for a probe that ignored its cancellation", ends.worst());
   }
   if (metrics && !metrics->stop()) {
     leave_behind("exiting while a read for the metrics is still in progress", ends.worst());

@@ -170,12 +170,12 @@ bool Cell::begin(const Shutdown& shutdown, const CellEvents& events) {
       if (may_end) {
         pause = backoff.next();
         if (!may_pass(error) || boot_clock().now() + pause >= patience) {
-          if (options_.dsns.size() > 1) log::error("cell {}: wrong at the start", number_);
+          if (options_.dsns.size() > 1) log::error("cell {}: startup failed", number_);
           throw;
         }
         warn_of_store_error(number_, error);
       } else {
-        log::error("cell {}: {}; the other cells go on", number_, error.what());
+        log::error("cell {}: {}; the other databases are still supervised", number_, error.what());
         PassReport report;
         report.failed = 1;
         report.error = error;
