@@ -145,7 +145,7 @@ DECLARE
   job record;
   death record;
 BEGIN
-  SELECT id, attempts, max_attempts, job_queue_id, locked_by INTO job
+  SELECT id, attempts, max_attempts, run_at, job_queue_id, locked_by INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND attempts = judged_run::integer AND locked_at = judged_lost_at
      FOR UPDATE;
@@ -153,21 +153,27 @@ BEGIN
     RETURN false;
   END IF;
   death := @schema@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts);
+  IF death.deaths > 1 THEN
+    job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';
+  END IF;
+  IF death.failed THEN
+    job.attempts := greatest(job.attempts, job.max_attempts);
+  END IF;
 
   UPDATE @table@
      SET locked_at = NULL,
          locked_by = NULL,
          last_error = concat('worker died: ', evidence),
-         attempts = CASE WHEN death.failed THEN greatest(attempts, max_attempts) ELSE attempts END,
-         run_at = CASE WHEN death.deaths = 1 THEN run_at
-                       ELSE greatest(now(), run_at) + exp(least(attempts, 10)) * interval '1 second'
-                  END
+         attempts = job.attempts,
+         run_at = job.run_at
    WHERE id = job.id;
-  UPDATE @schema@._private_job_queues
-     SET locked_at = NULL, locked_by = NULL
-   WHERE id = job.job_queue_id AND locked_by = job.locked_by;
+  IF job.job_queue_id IS NOT NULL THEN
+    UPDATE @schema@._private_job_queues
+       SET locked_at = NULL, locked_by = NULL
+     WHERE id = job.job_queue_id AND locked_by = job.locked_by;
+  END IF;
   -- The random number keeps PostgreSQL from merging the notifications of one transaction.
-  PERFORM pg_notify('jobs:insert', jsonb_build_object('r', random(), 'count', 1)::text);
+  PERFORM pg_notify('jobs:insert', format('{"r": %s, "count": 1}', random()));
   RETURN true;
 END $$;
 

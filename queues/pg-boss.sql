@@ -226,22 +226,29 @@ BEGIN
     USING letter;
 END $$;
 
--- Retries or fails the job as pg-boss's own expiry does. Columns that only some releases have are
--- read through JSON.
+-- Retries or fails the job as pg-boss's own expiry does.
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
 DECLARE
-  schema_version constant integer := (SELECT max(version) FROM @schema@.version);
+  -- These stand in for columns that only some releases have.
+  heartbeat_on constant timestamptz := NULL;
+  retry_delay_max constant integer := NULL;
+  notify constant boolean := false;
+
   schema_name constant text := (parse_ident('@schema@.job'))[1];
   reason constant jsonb := jsonb_build_object(
     'value', jsonb_build_object('message', 'worker died', 'evidence', evidence));
   job record;
+  failed_job jsonb;
   death record;
   backoff double precision;
   retry_at timestamptz := now();
 BEGIN
-  SELECT * INTO job
+  SELECT id, name, retry_count, retry_limit, retry_backoff, retry_delay, retry_delay_max,
+         heartbeat_on, keep_until, start_after
+    INTO job
     FROM @table@
    WHERE id = judged_id::uuid AND state = 'active' AND started_on > 'epoch'
      AND retry_count = judged_run::integer AND started_on = judged_lost_at
@@ -252,42 +259,48 @@ BEGIN
   END IF;
   death := @schema@.@prefix@_count_death(judged_id || '/' || job.name,
                                          job.retry_count >= job.retry_limit);
-  IF to_jsonb(job) ? 'heartbeat_on' THEN
-    UPDATE @table@ AS j SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
-  END IF;
 
   IF death.deaths > 1 AND job.retry_backoff THEN
     backoff := greatest(job.retry_delay, 1) * 2 ^ least(job.retry_count, 15) * (1 + random());
-    retry_at := now() + least(backoff, (to_jsonb(job) ->> 'retry_delay_max')::integer)
-                        * interval '1 second';
+    retry_at := now() + least(backoff, job.retry_delay_max) * interval '1 second';
   ELSIF death.deaths > 1 THEN
     retry_at := now() + job.retry_delay * interval '1 second';
   END IF;
 
   IF NOT death.failed THEN
+    job.keep_until := greatest(job.keep_until, retry_at + (job.keep_until - job.start_after));
     BEGIN
-      UPDATE @table@ AS j
-         SET state = 'retry',
-             output = reason,
-             start_after = retry_at,
-             keep_until = greatest(keep_until, retry_at + (keep_until - start_after))
-       WHERE name = job.name AND id = job.id;
-      -- pg-boss derives its channel from the schema name as the application spells it.
-      PERFORM pg_notify(
-                'pgboss_' || left(encode(sha224(convert_to(spelling, 'UTF8')), 'hex'), 24), q.name)
-         FROM @schema@.queue AS q, unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling
-        WHERE q.name = job.name AND to_jsonb(q) -> 'notify' = 'true';
+      IF job.heartbeat_on IS NULL THEN
+        UPDATE @table@ AS j
+           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until
+         WHERE name = job.name AND id = job.id;
+      ELSE
+        UPDATE @table@ AS j
+           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until,
+               heartbeat_on = NULL
+         WHERE name = job.name AND id = job.id;
+      END IF;
+      PERFORM FROM @schema@.queue WHERE name = job.name AND notify;
+      IF FOUND THEN
+        -- pg-boss derives its channel from the schema name as the application spells it.
+        PERFORM pg_notify('pgboss_' || left(encode(sha224(convert_to(spelling, 'UTF8')), 'hex'), 24),
+                          job.name)
+           FROM unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling;
+      END IF;
       RETURN true;
     EXCEPTION WHEN unique_violation THEN
       NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
     END;
   END IF;
 
+  IF job.heartbeat_on IS NOT NULL THEN
+    UPDATE @table@ AS j SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
+  END IF;
   UPDATE @table@ AS j
      SET state = 'failed', output = reason, completed_on = now()
    WHERE name = job.name AND id = job.id
-  RETURNING * INTO job;
-  PERFORM @schema@.@prefix@_dead_letter(to_jsonb(job), schema_version);
+  RETURNING to_jsonb(j.*) INTO failed_job;
+  PERFORM @schema@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
   RETURN true;
 END $$;
 
