@@ -49,6 +49,10 @@ class Client:
 
     def signal(self, number):
         self.process.send_signal(number)
+        # Other threads keep running until one of them has received the signal.
+        if number == signal.SIGSTOP:
+            with contextlib.suppress(ChildProcessError):
+                os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def ended(self, limit=120):
         """The word it printed; None where it was killed before."""
