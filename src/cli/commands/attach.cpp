@@ -172,42 +172,43 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   add_lock_wait(app, into.lock_wait)->needs(preset);
 }
 
-const Command attach_command(
-    Group::first_day, "attach", "attach a job queue, view or table for recovery",
-    [](CLI::App& app) -> Run {
-      const auto options = std::make_shared<AttachOptions>();
-      app.add_option("KIND", options->kind, "the kind");
-      app.add_option("RELATION", options->relation, "the view or table");
-      app.add_option("--transition", options->transition,
-                     "function that requeues a job, such as "
-                     "\"put_back(text,text,timestamptz,text,jsonb)\"")
-          ->check(signature_fault)
-          ->type_name("SIGNATURE");
-      app.add_option("--max-failures", options->max_failures,
-                     "park a job after this many failures (default never)")
-          ->check(CLI::Range(1, failure_count_max));
-      CLI::Option* const hold =
-          add_duration(app, "--max-hold", options->max_hold, std::chrono::seconds(1),
-                       Milliseconds(max_hold_max / 1000),
-                       "maximum duration of a claim, including renewals (default 1h)");
-      app.add_flag("--unlimited-hold", options->unlimited_hold,
-                   "do not limit the duration of a claim")
-          ->excludes(hold);
-      app.add_flag("--allow-slow", options->allow_slow,
-                   "accept a source without an index on lost_at");
-      const std::vector<CLI::Option*> others = app.get_options();
-      add_preset_options(app, options->queue);
-      app.footer("Example:\n  ql3 attach --preset river --schema jobs");
-      add_consent_options(app, options->consent);
-      add_database_options(app, options->database);
-      return [options, others] {
-        for (const CLI::Option* const other : others) {
-          if (options->queue.preset.empty() || other->count() == 0) continue;
-          throw CLI::ExcludesError("--preset", other->get_name());
-        }
-        return attach(*options);
-      };
-    });
+const Command attach_command(Group::first_day, "attach",
+                             "attach a job queue, view or table for recovery",
+                             [](CLI::App& app) -> Run {
+                               const auto options = std::make_shared<AttachOptions>();
+                               app.add_option("KIND", options->kind, "the kind");
+                               app.add_option("RELATION", options->relation, "the view or table");
+                               app.add_option("--transition", options->transition,
+                                              "function that requeues a job, such as "
+                                              "\"put_back(text,text,timestamptz,text,jsonb)\"")
+                                   ->check(signature_fault)
+                                   ->type_name("SIGNATURE");
+                               app.add_option("--max-failures", options->max_failures,
+                                              "park a job after this many failures (default never)")
+                                   ->check(CLI::Range(1, failure_count_max));
+                               CLI::Option* const hold = add_duration(
+                                   app, "--max-hold", options->max_hold, std::chrono::seconds(1),
+                                   Milliseconds(max_hold_max / 1000),
+                                   "maximum duration of a claim, including renewals (default 1h)");
+                               app.add_flag("--unlimited-hold", options->unlimited_hold,
+                                            "do not limit the duration of a claim")
+                                   ->excludes(hold);
+                               app.add_flag("--allow-slow", options->allow_slow,
+                                            "accept a source without an index on lost_at");
+                               const std::vector<CLI::Option*> others = app.get_options();
+                               add_preset_options(app, options->queue);
+                               app.footer("Example:\n  ql3 attach --preset river --schema jobs");
+                               add_consent_options(app, options->consent);
+                               add_database_options(app, options->database);
+                               return [options, others] {
+                                 for (const CLI::Option* const other : others) {
+                                   if (options->queue.preset.empty() || other->count() == 0)
+                                     continue;
+                                   throw CLI::ExcludesError("--preset", other->get_name());
+                                 }
+                                 return attach(*options);
+                               };
+                             });
 
 const Command detach_command(
     Group::targets, "detach", "detach the source of a kind", [](CLI::App& app) -> Run {
