@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"reflect"
 	"sync"
 )
 
@@ -73,10 +71,10 @@ func declarationsIn(err error) (found []*declaration) {
 	case *declaration:
 		return []*declaration{node}
 	case interface{ Unwrap() []error }:
-		return declarationsInAll(node.Unwrap(), reflect.TypeOf(err) != annotatedError)
+		return declarationsInAll(node.Unwrap())
 	case interface{ As(any) bool }: // multi-error packages that predate errors.Join
 		if list, ok := err.(interface{ WrappedErrors() []error }); ok {
-			return declarationsInAll(list.WrappedErrors(), true)
+			return declarationsInAll(list.WrappedErrors())
 		}
 		var d *declaration
 		if node.As(&d) {
@@ -86,14 +84,11 @@ func declarationsIn(err error) (found []*declaration) {
 	return append(found, declarationsIn(errors.Unwrap(err))...)
 }
 
-// fmt.Errorf with several %w verbs describes one failure, typically with a sentinel error.
-var annotatedError = reflect.TypeOf(fmt.Errorf("%w: %w", errNoConnection, errNoConnection))
-
 // Among separate failures, such as the tries of a retry loop, an undeclared one may have had an effect.
-func declarationsInAll(branches []error, separate bool) (found []*declaration) {
+func declarationsInAll(branches []error) (found []*declaration) {
 	for _, branch := range branches {
 		declared := declarationsIn(branch)
-		if separate && branch != nil && len(declared) == 0 {
+		if branch != nil && len(declared) == 0 {
 			found = append(found, &declaration{branch, "unknown"})
 		}
 		found = append(found, declared...)

@@ -31,7 +31,8 @@ func TestListsOfErrors(t *testing.T) {
 		"older list, refused":    {errorList{unsent, nil}, StatusNotSent},
 		"always refused":         {errors.Join(unsent, unsent), StatusNotSent},
 		"declared as a whole":    {NotSent(errors.Join(timeout, unsent)), StatusNotSent},
-		"with a sentinel":        {fmt.Errorf("%w: %w", errors.New("payment"), unsent), StatusNotSent},
+		"with a sentinel":        {NotSent(fmt.Errorf("%w: %w", errors.New("payment"), unsent)), StatusNotSent},
+		"two tries in a message": {fmt.Errorf("%w; retry: %w", timeout, unsent), StatusUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			request := newRequest()
