@@ -41,7 +41,7 @@ struct ContainerPids {
   std::map<ProcessKey, std::vector<std::int64_t>> namespace_pids;
 };
 
-// Always lists /proc anew, but reads the status only of processes that `previous` does not have.
+// Lists /proc on every call, but reads the status only of processes that are not in `previous`.
 ContainerPids read_container_pids(const ContainerPids& previous);
 
 // The tags that `ql3 run` has put into the environment of the processes that this one may inspect.
