@@ -20,6 +20,9 @@ def forgiven(error):
     """Whether the broken world answers so. Without memory the library may not be loaded either, and the server's own
     pattern in a CHECK is refused as one."""
     code = error.pgcode
+    # A fault during a read of the source, such as a lack of memory or a stopped backend, surfaces as this error.
+    if code == "55000" and "cannot be read: nothing was changed" in str(error):
+        return True
     return code is None or code.startswith("08") or code in FORGIVEN or (
         code == "58P01" and "could not load library" in str(error)) or (code == "2201B" and "out of memory" in str(error))
 
@@ -124,7 +127,7 @@ class Caller:
             word = self.once(db, statement, values)[0][0]
             return self.tell(nonce, word if word != "" else "held")
         except psycopg2.Error as error:
-            if error.pgcode == "55000" and "require_fence" in statement:
+            if error.pgcode == "55000" and "require_fence" in statement and not forgiven(error):
                 return self.tell(nonce, "fenced")
             if not forgiven(error):
                 self.ledger.say(n=nonce, error=error.pgcode, text=str(error).strip())
