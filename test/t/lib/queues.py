@@ -20,7 +20,7 @@ sys.path.insert(0, f"{ROOT}/test/queues")
 from workplace import Workplace, worker_of  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
-SEED = int(os.environ.get("QL3_STRESS_SEED", random.randrange(1000000)))
+SEED = int(os.environ.get("QL3_STRESS_SEED", "20261130"))
 AT_ONCE = 5
 
 
