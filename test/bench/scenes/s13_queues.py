@@ -28,7 +28,7 @@ def until(condition, what, limit=300):
 
 
 def killed(scene, queue, number, how):
-    """(seconds until all ran again, ql3's own part, living jobs that were started twice)"""
+    """(seconds until all ran again, ql3's own part, living jobs that were started twice, jobs that ql3 requeued)"""
     with scene.database(f"_{queue}_{how}_{number}") as db, tempfile.TemporaryDirectory(prefix="ql3_bench_") as files, \
          Workplace(queue, {**db.server.address, "dbname": db.name}, f"{files}/log", until) as place:
         place.add(*DIES)
@@ -43,7 +43,9 @@ def killed(scene, queue, number, how):
         place.begun(lives, DIES, limit=1800)
         again, own = place.waited(at, DIES)
         place.finish()
-        return again, own, len([job for job, _ in place.tries() if job in LIVES]) - len(LIVES)
+        # A queue also restarts a job whose handler failed, so ql3's own requeues are counted separately.
+        requeued = place.ask("SELECT count(*) FROM ql3.history WHERE verdict = 'not_running'")[0][0]
+        return again, own, len([job for job, _ in place.tries() if job in LIVES]) - len(LIVES), requeued
 
 
 def run(scene):
@@ -60,8 +62,9 @@ def run(scene):
         runs = {(queue, how): [pool.submit(killed, scene, queue, n, how) for n in range(rounds)]
                 for how in scene.size(("start",), ("start", "middle"), ("start", "middle")) for queue in queues}
         for (queue, how), those in runs.items():
-            again, own, twice = zip(*(each.result() for each in those))
+            again, own, twice, requeued = zip(*(each.result() for each in those))
             name = f"{queue}, killed {'at the start' if how == 'start' else 'in the middle'}"
             scene.add(several(f"{name}: until all run again", again, "s"))
             scene.add(several(f"{name}: until all are requeued", own, "s", ("<=", 2)))
             scene.check(not any(twice), f"{name}: no live job was started twice", twice)
+            scene.check(set(requeued) == {len(DIES)}, f"{name}: ql3 requeued only the killed worker's jobs", requeued)
