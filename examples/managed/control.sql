@@ -81,6 +81,8 @@ BEGIN
          AND (lease_expires_at > since_at OR id > since_id) ORDER BY lease_expires_at, id LIMIT 10000) AS j);
     last := page[10000];
     COMMIT;
+    -- After a burst of lost jobs the statistics still show few copies, and nested loops would take quadratic time.
+    SET LOCAL enable_nestloop = off;
     DELETE FROM managed.copies WHERE id = ANY (done) AND verdict IS NOT NULL;
     DELETE FROM managed.copies AS c WHERE verdict IS NULL AND (lost_at, id) > (since_at, since_id)
        AND (last IS NULL OR (lost_at, id) <= (last.lost_at, last.id))
