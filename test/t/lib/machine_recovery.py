@@ -198,7 +198,7 @@ class Recovery:
         if not within_reach(clock, moment(old["expires_at"])):
             self.blame("in_time", f"{key}: judged at {verdict['judged_at']}, held until {old['expires_at']}")
         self.by_its_holder(key, old, verdict)
-        wanted = {"superseded": ("available", "resolved"), "parked": ("manual",),
+        wanted = {"superseded": ("available", "resolved"), "parked": ("manual",), "failed": ("retry", "manual"),
                   "concluded": ("resolved", "available", "manual"), "stale": ("resolved", "available", "manual"),
                   "settled": {"retry": ("retry",), "manual": ("manual",)}.get(
                       verdict["disposition"], ("resolved", "available", "manual"))}[verdict["result"]]
