@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "client/kubernetes/probe.hpp"
-#include "client/worker/combined_probe.hpp"
-#include "client/worker/embedded_probe.hpp"
+#include "client/evidence/kubernetes/probe.hpp"
+#include "client/evidence/combined_probe.hpp"
+#include "client/evidence/embedded_probe.hpp"
 
 namespace ql3 {
 

@@ -1,8 +1,8 @@
 #include "client/process_probe.hpp"
 
-#include "client/process/probe.hpp"
-#include "client/worker/combined_probe.hpp"
-#include "client/worker/embedded_probe.hpp"
+#include "client/evidence/process/probe.hpp"
+#include "client/evidence/combined_probe.hpp"
+#include "client/evidence/embedded_probe.hpp"
 
 namespace ql3 {
 

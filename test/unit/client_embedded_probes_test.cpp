@@ -10,7 +10,7 @@
 
 #include "client/base/process.hpp"
 #include "client/kubernetes_probe.hpp"
-#include "client/process/procfs.hpp"
+#include "client/evidence/process/procfs.hpp"
 #include "client/process_probe.hpp"
 
 namespace ql3 {

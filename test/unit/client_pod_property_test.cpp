@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "client/kubernetes/pod_table.hpp"
-#include "client/kubernetes/rules.hpp"
+#include "client/evidence/kubernetes/pod_table.hpp"
+#include "client/evidence/kubernetes/rules.hpp"
 
 namespace ql3::kube {
 namespace {

@@ -5,10 +5,10 @@
 
 #include <gtest/gtest.h>
 
-#include "client/incarnation/evidence.hpp"
-#include "client/kubernetes/rules.hpp"
-#include "client/kubernetes/status_rules.hpp"
-#include "client/process/rules.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
+#include "client/evidence/kubernetes/rules.hpp"
+#include "client/evidence/kubernetes/status_rules.hpp"
+#include "client/evidence/process/rules.hpp"
 
 namespace ql3 {
 namespace {

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "client/process/rules.hpp"
+#include "client/evidence/process/rules.hpp"
 
 namespace ql3 {
 namespace {

@@ -1,7 +1,7 @@
 // Worker names as the queues write them, and the combination of several kinds of evidence.
 #include <gtest/gtest.h>
 
-#include "client/worker/combined_probe.hpp"
+#include "client/evidence/combined_probe.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3 {

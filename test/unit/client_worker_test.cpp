@@ -1,7 +1,7 @@
 // What a source's row says of a worker.
 #include <gtest/gtest.h>
 
-#include "client/probe/worker.hpp"
+#include "client/worker/worker.hpp"
 
 namespace ql3 {
 namespace {

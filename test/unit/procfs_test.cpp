@@ -1,4 +1,4 @@
-#include "client/process/procfs.hpp"
+#include "client/evidence/process/procfs.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

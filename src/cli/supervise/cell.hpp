@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/supervise/loss_timer.hpp"
+#include "client/evidence/loss_timer.hpp"
 #include "cli/supervise/options.hpp"
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/service_manager.hpp"

@@ -12,10 +12,10 @@
 #include "client/exec_probe.hpp"
 #include "client/http_probe.hpp"
 #include "client/input/typed_text.hpp"
-#include "client/kubernetes/probe.hpp"
-#include "client/process/probe.hpp"
-#include "client/worker/combined_probe.hpp"
-#include "client/worker/embedded_probe.hpp"
+#include "client/evidence/kubernetes/probe.hpp"
+#include "client/evidence/process/probe.hpp"
+#include "client/evidence/combined_probe.hpp"
+#include "client/evidence/embedded_probe.hpp"
 
 namespace ql3::cli {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/probe/worker.hpp"
+#include "client/worker/worker.hpp"
 
 namespace ql3 {
 

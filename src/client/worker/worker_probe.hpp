@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/probe.hpp"
-#include "client/probe/worker.hpp"
+#include "client/worker/worker.hpp"
 
 namespace ql3 {
 

@@ -1,0 +1,16 @@
+// What the records of `ql3 run` show about a job's worker.
+#pragma once
+
+#include <optional>
+
+#include "client/probe.hpp"
+#include "client/worker/worker.hpp"
+
+namespace ql3 {
+
+// Nothing if the job has no tag. not_running covers the worker's whole process tree. running only
+// means that the wrapper is alive: another probe may still find that the job's own process died.
+// Never use this for a dispatch: an expired lease says nothing about an external action.
+std::optional<ProbeAnswer> incarnation_evidence(const Worker& worker);
+
+}  // namespace ql3

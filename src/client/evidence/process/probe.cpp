@@ -1,0 +1,217 @@
+#include "client/evidence/process/probe.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/evidence/process/exit_watch.hpp"
+#include "client/evidence/process/procfs.hpp"
+#include "client/evidence/process/rules.hpp"
+#include "client/worker/names.hpp"
+
+namespace ql3 {
+
+namespace {
+
+// The assumed distance to the database's clock when it cannot be measured.
+constexpr std::chrono::seconds unmeasured_clock_error{5};
+// How long surveys reuse a scan of /proc.
+constexpr std::chrono::seconds proc_scan_age_max{5};
+
+Uptime current_uptime() {
+  return std::chrono::duration_cast<Uptime>(BootClock::now().time_since_epoch());
+}
+
+std::vector<ProcessSighting> process_sightings(WorkerMemory& memory, const std::string& name) {
+  std::vector<ProcessSighting> result;
+  for (const Sighting& sighting : memory.sightings(name)) {
+    if (auto seen = process_sighting_of(sighting)) result.push_back(std::move(*seen));
+  }
+  return result;
+}
+
+class ProcessWorkerProbe final : public WorkerProbe {
+ public:
+  explicit ProcessWorkerProbe(bool same_container) : same_container_(same_container) {}
+
+  std::string identity() const override {
+    return same_container_ ? "process:container" : "process:";
+  }
+
+  std::string place() const override { return place_.id(); }
+
+  std::shared_ptr<void> subscribe(std::function<void()> wake) override {
+    return exits_.subscribe(std::move(wake));
+  }
+
+  std::vector<ProbeAnswer> check(std::span<const Worker> workers, const WorkerCheck& how) override {
+    const std::string host_name = read_host_name();
+    Round round{how, host_facts(host_name, how), false, nullptr, {}};
+    // Tells other supervisors, present and future, that this place uses the host name.
+    if (place_.whole_host() || same_container_) {
+      how.memory.record(host_key(round), to_sighting({round.host.here}));
+    }
+    std::vector<ProbeAnswer> answers;
+    answers.reserve(workers.size());
+    for (const Worker& worker : workers) {
+      if (auto answer = process_out_of_scope(worker, round.host)) {
+        answers.push_back(std::move(*answer));
+        continue;
+      }
+      ProbeAnswer& answer = answers.emplace_back(check_one(worker, round));
+      // Owner names begin with the host name in its original spelling.
+      if (!answer.host.empty()) answer.host = host_name;
+    }
+    return answers;
+  }
+
+ private:
+  struct PidLookup {
+    PidFacts facts;
+    bool containers_searched = false;
+  };
+
+  // What one call of check() has read so far.
+  struct Round {
+    const WorkerCheck& how;
+    HostFacts host;
+    bool namesakes_read;
+    std::shared_ptr<const ContainerPids> containers;
+    std::map<std::pair<std::int64_t, std::string>, PidLookup> pids;  // by PID and stated namespace
+  };
+
+  static std::string host_key(const Round& round) {
+    return fmt::format("host:{}", short_host(round.host.here.host));
+  }
+
+  HostFacts host_facts(const std::string& host_name, const WorkerCheck& how) {
+    HostFacts host;
+    host.here = place_;
+    host.here.host = normalized_host(host_name);
+    host.same_container = same_container_;
+    const std::lock_guard lock(mutex_);
+    const Uptime before = current_uptime();
+    host.now =
+        std::chrono::duration_cast<UnixTime>(std::chrono::system_clock::now().time_since_epoch());
+    clocks_.observe(WallClocks::Source::host, host.now, before, current_uptime() - before);
+    const DatabaseTime time =
+        how.time.value_or(DatabaseTime{host.now, before, unmeasured_clock_error});
+    clocks_.observe(WallClocks::Source::database, time.database, time.boot, time.error);
+    host.uptime = before;
+    host.clocks = clocks_;
+    return host;
+  }
+
+  ProbeAnswer check_one(const Worker& worker, Round& round) {
+    WorkerMemory& memory = round.how.memory;
+    const std::string key =
+        fmt::format("process:{}:{}", short_host(round.host.here.host), worker.pid);
+    const auto [entry, is_new] = round.pids.try_emplace({worker.pid, worker.pid_namespace});
+    PidLookup& lookup = entry->second;
+    if (is_new) {
+      if (worker.pid_namespace.empty() || worker.pid_namespace == place_.pid_namespace) {
+        add_process(worker.pid, false, lookup.facts);
+      }
+      lookup.facts.sightings = process_sightings(memory, key);
+    }
+    ProcessRuling ruling = judge_process(worker, round.host, lookup.facts);
+    // A known, running process is the common case, and needs none of the more expensive facts.
+    if (ruling.answer.verdict != Verdict::running || !ruling.record.empty()) {
+      if (!std::exchange(lookup.containers_searched, true)) {
+        add_container_processes(worker, round, lookup.facts);
+      }
+      if (!std::exchange(round.namesakes_read, true)) read_namesakes(round);
+      if (wrapper_may_run(worker) && ruling.candidates.empty() &&
+          ruling.answer.verdict == Verdict::unknown) {
+        round.host.wrapper_tags = wrapper_tags();
+      }
+      ruling = judge_process(worker, round.host, lookup.facts);
+    }
+    for (const ProcessSighting& seen : ruling.record) {
+      memory.record(key, to_sighting(seen));
+      lookup.facts.sightings.insert(lookup.facts.sightings.begin(), seen);
+    }
+    for (const LiveProcess& process : ruling.candidates) exits_.watch(process.pid);
+    return std::move(ruling.answer);
+  }
+
+  static void add_process(std::int64_t pid, bool in_container, PidFacts& facts) {
+    ProcessLookup found = read_process(pid);
+    if (found.hidden) facts.hidden = PidFacts::Hidden::this_pid;
+    if (!found.process) return;
+    found.process->in_container = in_container;
+    facts.processes.push_back(*found.process);
+  }
+
+  // A worker in a container may have this host's name, and reports the PID that it has inside.
+  void add_container_processes(const Worker& worker, Round& round, PidFacts& facts) {
+    if (worker.pid_namespace == place_.pid_namespace) return;
+    if (!round.containers) round.containers = container_pids(round.how.confirm);
+    if (!round.containers->complete && place_.whole_host() &&
+        facts.hidden == PidFacts::Hidden::nothing) {
+      facts.hidden = PidFacts::Hidden::other_processes;
+    }
+    const auto [first, last] = round.containers->pids.equal_range(worker.pid);
+    for (auto entry = first; entry != last; ++entry) {
+      if (!worker.pid_namespace.empty()) {
+        const std::string actual = read_pid_namespace(entry->second);
+        if (!actual.empty() && actual != worker.pid_namespace) continue;
+      }
+      add_process(entry->second, true, facts);
+    }
+  }
+
+  std::shared_ptr<const ContainerPids> container_pids(bool fresh) {
+    const std::lock_guard lock(mutex_);
+    if (fresh || !containers_ || BootClock::now() - scanned_ > proc_scan_age_max) {
+      scanned_ = BootClock::now();
+      const ContainerPids none;
+      containers_ = std::make_shared<const ContainerPids>(
+          read_container_pids(containers_ ? *containers_ : none));
+    }
+    return containers_;
+  }
+
+  // A tag never moves to another host, so an older scan is good evidence under a claim, too.
+  std::set<std::string> wrapper_tags() {
+    const std::lock_guard lock(mutex_);
+    if (BootClock::now() - tags_scanned_ > proc_scan_age_max) {
+      tags_ = read_wrapper_tags();
+      tags_scanned_ = BootClock::now();
+    }
+    return tags_;
+  }
+
+  void read_namesakes(Round& round) const {
+    for (const ProcessSighting& seen : process_sightings(round.how.memory, host_key(round))) {
+      const std::string id = seen.place.id();
+      if (id == place_.id()) continue;
+      round.host.namesakes.push_back({seen.place, round.how.memory.supervisor_may_run(id)});
+    }
+  }
+
+  const bool same_container_;
+  const ProcessPlace place_ = read_process_place();
+  std::mutex mutex_;
+  WallClocks clocks_;
+  std::shared_ptr<const ContainerPids> containers_;
+  Clock::Time scanned_;
+  std::set<std::string> tags_;
+  Clock::Time tags_scanned_;
+  ExitWatch exits_;
+};
+
+}  // namespace
+
+std::shared_ptr<WorkerProbe> make_process_probe(bool same_container) {
+  return std::make_shared<ProcessWorkerProbe>(same_container);
+}
+
+}  // namespace ql3
