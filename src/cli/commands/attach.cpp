@@ -11,7 +11,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/presets/commands.hpp"
-#include "client/base/values.hpp"
+#include "client/database/values.hpp"
 #include "client/input/names.hpp"
 #include "core/limits.hpp"
 #include "core/names.hpp"

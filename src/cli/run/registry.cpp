@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/base/text.hpp"
-#include "client/base/values.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3::cli::wrapper {
 

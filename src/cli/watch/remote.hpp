@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "client/base/libpq_connect.hpp"
+#include "client/database/libpq_connect.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::watch {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "client/base/claimed_rows.hpp"
-#include "client/base/values.hpp"
+#include "client/database/claimed_rows.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3 {
 

@@ -1,6 +1,6 @@
-#include "client/base/claimed_rows.hpp"
+#include "client/database/claimed_rows.hpp"
 
-#include "client/base/values.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3 {
 

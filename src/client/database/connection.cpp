@@ -8,8 +8,8 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
-#include "client/base/libpq_connect.hpp"
-#include "client/base/values.hpp"
+#include "client/database/libpq_connect.hpp"
+#include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/input/transcoder.hpp"
 

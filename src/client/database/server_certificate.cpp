@@ -1,4 +1,4 @@
-#include "client/base/server_certificate.hpp"
+#include "client/database/server_certificate.hpp"
 
 #include <iterator>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/base/values.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3 {
 

@@ -1,7 +1,7 @@
 #include "client/pg_claim_store.hpp"
 
-#include "client/base/claimed_rows.hpp"
-#include "client/base/values.hpp"
+#include "client/database/claimed_rows.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3 {
 

@@ -1,4 +1,4 @@
-#include "client/base/libpq_connect.hpp"
+#include "client/database/libpq_connect.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "client/base/server_certificate.hpp"
+#include "client/database/server_certificate.hpp"
 #include "client/input/url_parameters.hpp"
 #include "client/store_error.hpp"
 

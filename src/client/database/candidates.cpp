@@ -1,6 +1,6 @@
 #include "client/candidates.hpp"
 
-#include "client/base/values.hpp"
+#include "client/database/values.hpp"
 
 namespace ql3 {
 
