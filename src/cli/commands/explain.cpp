@@ -10,7 +10,7 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/output.hpp"
-#include "cli/watch/routing.hpp"
+#include "cli/control/routing.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {

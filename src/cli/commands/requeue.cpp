@@ -12,7 +12,7 @@
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
-#include "cli/watch/request.hpp"
+#include "cli/control/request.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {

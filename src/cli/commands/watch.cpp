@@ -13,11 +13,11 @@
 #include "cli/options/database.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/supervise/supervise.hpp"
-#include "cli/watch/bridge.hpp"
-#include "cli/watch/mirror_schema.hpp"
-#include "cli/watch/private_server.hpp"
+#include "cli/watch/bridge/bridge.hpp"
+#include "cli/watch/bridge/mirror_schema.hpp"
+#include "cli/watch/server/private_server.hpp"
 #include "cli/watch/setup.hpp"
-#include "cli/watch/synchronizer.hpp"
+#include "cli/watch/bridge/synchronizer.hpp"
 #include "client/base/heartbeat.hpp"
 
 namespace ql3::cli::watch {

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/output.hpp"
-#include "cli/watch/routing.hpp"
+#include "cli/control/routing.hpp"
 #include "core/elapsed.hpp"
 
 namespace ql3::cli::oncall {

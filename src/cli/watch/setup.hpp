@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/command.hpp"
-#include "cli/watch/source.hpp"
+#include "cli/watch/bridge/source.hpp"
 
 namespace ql3::cli::watch {
 

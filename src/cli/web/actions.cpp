@@ -1,5 +1,5 @@
 // Confirming and performing an operator's action.
-#include "cli/watch/request.hpp"
+#include "cli/control/request.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 

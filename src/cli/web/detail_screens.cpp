@@ -1,7 +1,7 @@
 // One job, and one dispatch attempt.
 #include <fmt/format.h>
 
-#include "cli/watch/request.hpp"
+#include "cli/control/request.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {

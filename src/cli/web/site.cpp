@@ -1,6 +1,6 @@
 #include "cli/web/site.hpp"
 
-#include "cli/watch/routing.hpp"
+#include "cli/control/routing.hpp"
 #include "cli/web/screens.hpp"
 #include "client/store_error.hpp"
 

@@ -1,4 +1,4 @@
-#include "cli/watch/outbox.hpp"
+#include "cli/watch/bridge/outbox.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "cli/watch/server_programs.hpp"
+#include "cli/watch/server/server_programs.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include "cli/log.hpp"
-#include "cli/watch/bridge.hpp"
-#include "cli/watch/outbox.hpp"
+#include "cli/watch/bridge/bridge.hpp"
+#include "cli/watch/bridge/outbox.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {

@@ -1,4 +1,4 @@
-#include "cli/watch/routing.hpp"
+#include "cli/control/routing.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -10,9 +10,9 @@
 #include "cli/log.hpp"
 #include "cli/presets/queue.hpp"
 #include "cli/presets/registration.hpp"
-#include "cli/watch/request.hpp"
-#include "cli/watch/source.hpp"
-#include "cli/watch/state_directory.hpp"
+#include "cli/control/request.hpp"
+#include "cli/control/registration.hpp"
+#include "cli/control/state_directory.hpp"
 #include "client/input/names.hpp"
 
 namespace ql3::cli::watch {

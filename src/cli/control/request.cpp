@@ -1,4 +1,4 @@
-#include "cli/watch/request.hpp"
+#include "cli/control/request.hpp"
 
 #include <thread>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "cli/watch/state_directory.hpp"
+#include "cli/control/state_directory.hpp"
 
 #include <cstdint>
 #include <cstdlib>

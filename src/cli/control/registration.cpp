@@ -1,8 +1,9 @@
 // The objects that "ql3 watch" adds to the queue's database.
+#include "cli/control/registration.hpp"
+
 #include <fmt/format.h>
 
 #include "cli/presets/quoting.hpp"
-#include "cli/watch/source.hpp"
 #include "core/names.hpp"
 
 namespace ql3::cli::watch {

@@ -1,4 +1,4 @@
-#include "cli/watch/remote.hpp"
+#include "cli/watch/bridge/remote.hpp"
 
 #include <memory>
 #include <utility>

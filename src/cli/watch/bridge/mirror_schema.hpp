@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "cli/watch/source.hpp"
+#include "cli/watch/bridge/source.hpp"
 
 namespace ql3::cli::watch {
 

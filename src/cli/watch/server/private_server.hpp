@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/watch/state_directory.hpp"
+#include "cli/control/state_directory.hpp"
 #include "client/clock.hpp"
 
 namespace ql3::cli::watch {

@@ -1,4 +1,4 @@
-#include "cli/watch/synchronizer.hpp"
+#include "cli/watch/bridge/synchronizer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/watch/outbox.hpp"
+#include "cli/watch/bridge/outbox.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {

@@ -1,4 +1,4 @@
-#include "cli/watch/mirror_schema.hpp"
+#include "cli/watch/bridge/mirror_schema.hpp"
 
 #include <string>
 

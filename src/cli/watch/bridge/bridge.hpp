@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/watch/source.hpp"
+#include "cli/watch/bridge/source.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/survey/pg_store.hpp"
 #include "client/survey/presence.hpp"

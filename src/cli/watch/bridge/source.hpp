@@ -1,22 +1,13 @@
-// A source in the queue's database, and the tables in which watchers keep their shared state.
+// A source in the queue's database.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "cli/watch/remote.hpp"
+#include "cli/control/registration.hpp"
+#include "cli/watch/bridge/remote.hpp"
 
 namespace ql3::cli::watch {
-
-// The names are quoted for SQL. A kind has only letters, digits and underscores.
-struct SourceName {
-  std::string kind;
-  std::string schema;
-  std::string view;        // with its schema
-  std::string transition;  // with its schema
-  bool is_preset = false;
-  std::string registration = {};  // a UUID, which tells queues of the same kind apart
-};
 
 struct Source : SourceName {
   std::string id_type;
@@ -37,14 +28,5 @@ SourceName resolve_source(Connection& queue, const std::string& kind, const std:
 
 // Reads the view's columns. Throws std::invalid_argument if it cannot be a source.
 Source describe_source(Remote& queue, const SourceName& name);
-
-// One transaction, which can be repeated.
-std::string registration_script(const SourceName& source);
-
-// Only those that the current role has registered: another role's code is never run.
-std::vector<SourceName> registered_sources(Connection& queue);
-
-// The last source of a schema takes the shared tables with it.
-void unregister_source(Connection& queue, const SourceName& source);
 
 }  // namespace ql3::cli::watch

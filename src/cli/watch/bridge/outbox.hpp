@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "cli/watch/source.hpp"
+#include "cli/watch/bridge/source.hpp"
 #include "client/claims.hpp"
 
 namespace ql3::cli::watch {

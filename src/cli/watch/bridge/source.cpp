@@ -1,4 +1,4 @@
-#include "cli/watch/source.hpp"
+#include "cli/watch/bridge/source.hpp"
 
 #include <algorithm>
 #include <map>

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/presets/quoting.hpp"
-#include "cli/watch/bridge.hpp"
+#include "cli/watch/bridge/bridge.hpp"
 
 namespace ql3::cli::watch {
 

@@ -1,4 +1,4 @@
-#include "cli/watch/private_server.hpp"
+#include "cli/watch/server/private_server.hpp"
 
 #include <cerrno>
 #include <csignal>
@@ -18,8 +18,8 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
-#include "cli/watch/remote.hpp"
-#include "cli/watch/server_programs.hpp"
+#include "cli/watch/bridge/remote.hpp"
+#include "cli/watch/server/server_programs.hpp"
 #include "client/claim_token.hpp"
 
 namespace ql3::cli::watch {
