@@ -46,16 +46,16 @@ if(QL3_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 
 # Sets `result` to the files to compile for the given sources. CMake's own unity build fails on
-# sources that use the same private name; test/tools/unity keeps those apart.
+# sources that use the same private name; tools/unity keeps those apart.
 function(ql3_units result name)
   set(units ${ARGN})
   if(QL3_UNITY AND Python3_FOUND)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS test/tools/unity ${ARGN})
-    execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/test/tools/unity
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tools/unity ${ARGN})
+    execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/unity
                             ${CMAKE_BINARY_DIR}/unity/${name} ${ARGN}
                     OUTPUT_VARIABLE units OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE status)
     if(NOT status EQUAL 0)
-      message(FATAL_ERROR "test/tools/unity failed for ${name}")
+      message(FATAL_ERROR "tools/unity failed for ${name}")
     endif()
     string(REPLACE "\n" ";" units "${units}")
   endif()
@@ -88,7 +88,7 @@ if(QL3_BUILD_PROGRAM)
   target_link_libraries(ql3 PRIVATE ql3_options ql3client ${cli_libraries})
   file(GLOB_RECURSE update_scripts CONFIGURE_DEPENDS src/sql/ql3/*.sql)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${update_scripts})
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/test/tools/view-names OUTPUT_VARIABLE views)
+  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/view-names OUTPUT_VARIABLE views)
   target_compile_definitions(ql3 PRIVATE QL3_VERSION="${PROJECT_VERSION}" QL3_VIEWS="${views}")
   # Most of it is read once, at the start: what a supervisor keeps of it in memory is to be small.
   target_compile_options(ql3 PRIVATE -Os)
@@ -96,8 +96,8 @@ if(QL3_BUILD_PROGRAM)
   install(TARGETS ql3 RUNTIME)
   # The program finds them beside itself: here too.
   install(DIRECTORY queues DESTINATION ${CMAKE_INSTALL_DATADIR}/ql3)
-  install(DIRECTORY test/bench/ DESTINATION ${CMAKE_INSTALL_DATADIR}/ql3/bench USE_SOURCE_PERMISSIONS
-          PATTERN __pycache__ EXCLUDE PATTERN "*standalone" EXCLUDE)
+  install(DIRECTORY bench/ DESTINATION ${CMAKE_INSTALL_DATADIR}/ql3/bench USE_SOURCE_PERMISSIONS
+          PATTERN __pycache__ EXCLUDE)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/share/ql3)
   file(CREATE_LINK ${CMAKE_SOURCE_DIR}/queues ${CMAKE_BINARY_DIR}/share/ql3/queues SYMBOLIC)
   if(Python3_FOUND AND NOT SAN AND NOT CMAKE_CROSSCOMPILING)
@@ -116,7 +116,7 @@ if(QL3_BUILD_PROGRAM)
   add_subdirectory(demo demo-worker)
 endif()
 
-if(QL3_BUILD_TESTS)
+if(QL3_BUILD_TESTS AND EXISTS ${CMAKE_SOURCE_DIR}/test/unit)
   enable_testing()
   find_package(GTest REQUIRED)
   include(GoogleTest)

@@ -3,7 +3,7 @@
 # with full debug information: the first build is slower, and rebuilds are faster.
 
 # Evaluated at each use, because `make deps` may install the server.
-PG_CONFIG ?= $(shell test/tools/find-pg-config)
+PG_CONFIG ?= $(shell tools/find-pg-config)
 PREFIX ?= /usr/local
 JOBS ?= $(shell nproc)
 SAN ?=
@@ -24,7 +24,7 @@ extension: have-server ## build the extension
 	+@$(extension) $(parallel) all
 
 client: ## build libql3 and the CLI
-	@test/tools/configure-client build '-DSAN=$(SAN)' -DCMAKE_COMPILE_WARNING_AS_ERROR=$(if $(CI),ON,OFF)
+	@tools/configure-client build '-DSAN=$(SAN)' -DCMAKE_COMPILE_WARNING_AS_ERROR=$(if $(CI),ON,OFF)
 	@cmake --build build --parallel $(JOBS)
 
 units: client ## build the unit tests
@@ -50,26 +50,29 @@ uninstall-extension: have-server
 	+@$(extension) uninstall DESTDIR='$(DESTDIR)'
 
 uninstall-client: client
-	@test/tools/uninstall-client build '$(DESTDIR)$(PREFIX)'
+	@tools/uninstall-client build '$(DESTDIR)$(PREFIX)'
 
 deps: ## install the build dependencies (deps.txt) with apt-get (sudo when not root)
-	@test/tools/install-deps deps.txt
+	@tools/install-deps deps.txt
 
 deps-check: deps ## install what `make check` needs: test/deps.txt
-	@test/tools/install-deps test/deps.txt
+	@tools/install-deps test/deps.txt
 
 deps-lint: deps-check ## install the formatter and the linters: test/deps-lint.txt
-	@test/tools/install-deps test/deps-lint.txt
+	@tools/install-deps test/deps-lint.txt
 
 deps-world: deps-lint ## install what all other tests need: test/deps-world.txt, and npm packages under build/
-	@test/tools/install-deps test/deps-world.txt
+	@tools/install-deps test/deps-world.txt
 	@test/tools/install-node-modules build/node examples/node
 	@test/tools/install-node-modules build/node-containerfile test/package/node
 
 pgroot: client server-copy ## build everything, and install the extension into a copy of the server in build/pgroot
-server-copy: extension ## like pgroot, without the client
-	@test/tools/make-pgroot '$(PG_CONFIG)' build/pgroot
-	+@$(extension) -s $(parallel) install install-torture next DESTDIR=build/pgroot
+server-copy: plain-server-copy ## like pgroot, without the client
+	+@$(extension) -s $(parallel) install-torture next DESTDIR=build/pgroot
+# Without the modules that only tests load.
+plain-server-copy: extension
+	@tools/make-pgroot '$(PG_CONFIG)' build/pgroot
+	+@$(extension) -s $(parallel) install DESTDIR=build/pgroot
 
 # Run it after every change of ql3--*.sql, and again after a merge that touched the file. The contract is compiled into
 # the library, which ql3_ready compares with what it finds; `make check-static` fails when it is stale.
@@ -166,8 +169,8 @@ dist: ## archive HEAD for PGXN: build/ql3-VERSION.zip
 	@TZ=UTC git archive --format=zip -9 --prefix='ql3-$(version)/' -o 'build/ql3-$(version).zip' HEAD
 	@echo 'build/ql3-$(version).zip'
 
-bundle: pgroot ## build/ql3-bundle.tar.gz: the CLI and a private server, for hosts without PostgreSQL
-	@test/tools/make-bundle build build/ql3-bundle.tar.gz
+bundle: client plain-server-copy ## build/ql3-bundle.tar.gz: the CLI and a private server, for hosts without PostgreSQL
+	@tools/make-bundle build build/ql3-bundle.tar.gz
 
 release: ## set the version, test it, and print the remaining steps (VERSION=1.2.3)
 	@test/tools/release '$(VERSION)'
@@ -184,7 +187,7 @@ SCENES ?=
 EXTRA ?=
 bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
 	+@$(again) $(parallel) pgroot
-	@test/bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
+	@bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
 		$(if $(filter full,$(SCALE)),--out docs/performance --document docs/performance.md,--out build/bench)
 	+@$(if $(SCENES),,$(again) bench-standalone)
 
@@ -207,7 +210,7 @@ clean: ## remove everything that was built
 help: ## this list
 	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1\t\2/p' Makefile | expand -t 18
 
-.PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy contract errors pages format html demo demo-programs demo-picture \
+.PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-world installcheck check-debian bench-standalone \
 	check-matrix check-installed check-package dist bundle release bench fuzz tools clean help

@@ -8,13 +8,13 @@ DATA = $(filter-out $(DATA_built),$(wildcard ql3--*.sql ql3_ledger--*.sql))
 SOURCES := $(sort $(shell find src/core src/pg -name '*.cpp'))
 
 ifndef PG_CONFIG
-PG_CONFIG := $(shell test/tools/find-pg-config)
+PG_CONFIG := $(shell tools/find-pg-config)
 endif
 
 # Sources are compiled in a few large units, unless DEV=1 is set or Python is missing.
 unity := $(if $(filter 1,$(DEV)),,$(if $(shell command -v python3),yes))
 # $(call units,NAME,SOURCES): the files to compile.
-units = $(if $(unity),$(or $(shell test/tools/unity build/unity/$1 $2),$(error test/tools/unity failed)),$2)
+units = $(if $(unity),$(or $(shell tools/unity build/unity/$1 $2),$(error tools/unity failed)),$2)
 # The test modules below replace these two objects.
 replaceable = src/pg/module.cpp src/pg/session/contract.cpp
 UNITS := $(call units,extension,$(filter-out $(replaceable),$(SOURCES))) $(replaceable)

@@ -1,15 +1,15 @@
 # Additional builds: with clang, clang-tidy, cppcheck or sanitizers, and unoptimized for the demo.
-# All use the large translation units of test/tools/unity. The Makefile and test/run call this file.
+# All use the large translation units of tools/unity. The Makefile and test/run call this file.
 
 ifndef PG_CONFIG
-PG_CONFIG := $(shell test/tools/find-pg-config)
+PG_CONFIG := $(shell tools/find-pg-config)
 endif
 CXX ?= g++
 CLANG ?= clang++
 unified = build/unified
 parts = core client cli pg test-core test-client
 version := $(shell sed -nE "s/^default_version *= *'(.*)'.*/\1/p" ql3.control)
-views := $(shell test/tools/view-names)
+views := $(shell tools/view-names)
 
 # Headers of the server and of libraries are not ours to warn about.
 language = -std=c++20 -Isrc -Itest/unit -isystem $(shell $(PG_CONFIG) --includedir-server) \
@@ -28,7 +28,7 @@ sources.test-client = $(filter-out $(sources.test-core) $(call find,test/unit,cl
 inputs := $(call find,src test/unit,*.[ch]pp) $(call find,src,*.inc) test/checkers/rules.mk
 
 all_units := $(foreach part,$(parts),\
-	$(or $(shell test/tools/unity $(unified)/$(part) $(sources.$(part))),$(error test/tools/unity failed)))
+	$(or $(shell tools/unity $(unified)/$(part) $(sources.$(part))),$(error tools/unity failed)))
 # $(call outputs,PARTS,PATTERN): one file name for each unit of these parts.
 outputs = $(patsubst $(unified)/%.cpp,$2,$(filter $(addprefix $(unified)/,$(addsuffix -%,$1)),$(all_units)))
 
@@ -97,7 +97,7 @@ build/bin/ql3_demo_worker: demo/worker.cpp
 	@mkdir -p $(@D)
 	@$(CXX) $(language) -o $@ $< -lpq
 demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
-	@test/tools/make-pgroot '$(PG_CONFIG)' build/pgroot
+	@tools/make-pgroot '$(PG_CONFIG)' build/pgroot
 	@$(MAKE) -s -f extension.mk PG_CONFIG='$(PG_CONFIG)' update-scripts
 	@install -m 644 ql3*.control ql3*--*.sql "build/pgroot$$($(PG_CONFIG) --sharedir)/extension"
 	@install $(out)/ql3.so "build/pgroot$$($(PG_CONFIG) --pkglibdir)"

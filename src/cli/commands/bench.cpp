@@ -20,7 +20,7 @@ namespace {
 
 // Relative to PREFIX/bin, and to build/bin of a source tree.
 constexpr const char* benchmark_locations[] = {"../share/ql3/bench/ql3_bench",
-                                               "../../test/bench/ql3_bench"};
+                                               "../../bench/ql3_bench"};
 
 // The benchmark validates the values. The options are declared here for help and completion.
 constexpr std::pair<const char*, const char*> benchmark_options[] = {

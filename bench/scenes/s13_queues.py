@@ -11,7 +11,7 @@ import time
 
 from figures import Figure, several
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../queues"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../test/queues"))
 from workplace import LEFT, Workplace, worker_of  # noqa: E402
 
 TITLE = "a real queue's worker is killed: seconds until its jobs run again"

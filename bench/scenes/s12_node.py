@@ -15,7 +15,7 @@ from figures import median, ratio, several
 from population import settle_down
 
 TITLE = "requeueing a dead node's jobs with a Python probe"
-PROGRAM = os.environ.get("QL3_BIN") or os.path.normpath(os.path.join(os.path.dirname(__file__), "../../../build/bin/ql3"))
+PROGRAM = os.environ.get("QL3_BIN") or os.path.normpath(os.path.join(os.path.dirname(__file__), "../../build/bin/ql3"))
 # Of a process that can't be there: no system gives so large a number.
 GONE = 4194305
 
