@@ -12,7 +12,6 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
-#include "cli/options/database.hpp"
 #include "cli/output.hpp"
 #include "client/base/text.hpp"
 #include "client/claim_token.hpp"
@@ -32,12 +31,13 @@ std::vector<const Command*>& commands() {
 
 }  // namespace
 
-Command::Command(Group group, const char* name, const char* about, Run (*declare)(CLI::App&))
-    : group_(group), name_(name), about_(about), declare_(declare) {
+Command::Command(Group group, const char* name, const char* about, DatabaseUse database,
+                 Run (*declare)(CLI::App&))
+    : group_(group), name_(name), about_(about), database_(database), declare_(declare) {
   commands().push_back(this);
 }
 
-void Command::add_all(CLI::App& program, Run& run) {
+void Command::add_all(CLI::App& program, Run& run, DatabaseUse& database) {
   const auto place = [](const Command* one) {
     return std::tuple(one->group_, std::string_view(one->name_));
   };
@@ -47,7 +47,10 @@ void Command::add_all(CLI::App& program, Run& run) {
   for (const Command* const one : all) {
     CLI::App& app = *program.add_subcommand(one->name_, one->about_);
     app.group(headings[static_cast<int>(one->group_)])->fallthrough();
-    app.callback([&run, declared = one->declare_(app)] { run = declared; });
+    app.callback([&run, &database, one, declared = one->declare_(app)] {
+      run = declared;
+      database = one->database_;
+    });
   }
 }
 

@@ -25,20 +25,48 @@ using Run = std::function<int()>;
 // Where --help lists a command.
 enum class Group { first_day, targets, dispatches, records };
 
+// What DATABASE_URL means to a command when neither --dsn nor QL3_DSN is given.
+enum class DatabaseUrl {
+  ignored,            // a dispatch must never move to another database
+  fallback,           // used only if libpq's default fails, because version 1.0 ignored it
+  fallback_for_jobs,  // the same, unless the command names the built-in kind "dispatch"
+  preferred,          // used before libpq's default; the command calls add_dsn_option()
+};
+
+// What a command does if "ql3 watch" supervises its database.
+enum class UnderWatch {
+  direct,          // connects to the database that it was given
+  read,            // connects to the control database
+  administer,      // the same, as the superuser, because it covers all kinds
+  refresh_first,   // first waits for the watcher to read the queue
+  change,          // also waits afterwards, until the queue's database has stored the change
+  change_at_once,  // waits only afterwards, so that a database that is down cannot delay it
+  unregister,      // connects to the queue's database, and removes the watcher's registration
+};
+
+struct DatabaseUse {
+  DatabaseUrl url;
+  UnderWatch under_watch;
+};
+
+inline constexpr DatabaseUse named_database_only{DatabaseUrl::ignored, UnderWatch::direct};
+
 // A subcommand. Whoever adds one defines a constant of this type in a file of commands/, and is
 // done.
 class Command {
  public:
   // `declare` adds the options and returns what runs. REQUIRES: made before main().
-  Command(Group group, const char* name, const char* about, Run (*declare)(CLI::App&));
+  Command(Group group, const char* name, const char* about, DatabaseUse database,
+          Run (*declare)(CLI::App&));
 
-  // Adds all commands; reading the command line then sets `run`.
-  static void add_all(CLI::App& program, Run& run);
+  // Adds all commands; reading the command line then sets `run` and `database`.
+  static void add_all(CLI::App& program, Run& run, DatabaseUse& database);
 
  private:
   Group group_;
   const char* name_;
   const char* about_;
+  DatabaseUse database_;
   Run (*declare_)(CLI::App&);
 };
 
@@ -47,6 +75,8 @@ struct DatabaseOptions {
   std::string dsn;
   bool json = false;
 };
+
+inline constexpr const char* dsn_help = "database URL or libpq connection string";
 
 void add_database_options(CLI::App& app, DatabaseOptions& into);
 

@@ -65,7 +65,8 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   program.add_option("--log-level", level, "minimum severity of messages on standard error")
       ->transform(choice_of({"debug", "info", "warning", "error"}))
       ->capture_default_str();
-  Command::add_all(program, run);
+  DatabaseUse database = named_database_only;
+  Command::add_all(program, run, database);
   try {
     reject_split_dsn(std::vector<std::string>(argv, argv + argc));
     program.parse(argc, argv);
@@ -74,8 +75,8 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
     return refuse(describe_usage_error(program, error));
   }
   log::set_least(level);
-  apply_database_url_fallback(*program.get_subcommands().front());
-  run = watch::route_command(*program.get_subcommands().front(), run);
+  apply_database_url_fallback(*program.get_subcommands().front(), database.url);
+  run = watch::route_command(*program.get_subcommands().front(), database, run);
   return std::nullopt;
 }
 

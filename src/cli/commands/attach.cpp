@@ -174,6 +174,7 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
 
 const Command attach_command(Group::first_day, "attach",
                              "attach a job queue, view or table for recovery",
+                             {DatabaseUrl::fallback_for_jobs, UnderWatch::direct},
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<AttachOptions>();
                                app.add_option("KIND", options->kind, "the kind");
@@ -211,7 +212,8 @@ const Command attach_command(Group::first_day, "attach",
                              });
 
 const Command detach_command(
-    Group::targets, "detach", "detach the source of a kind", [](CLI::App& app) -> Run {
+    Group::targets, "detach", "detach the source of a kind",
+    {DatabaseUrl::fallback_for_jobs, UnderWatch::unregister}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();
       add_queue_schema(app, options->request.schema);

@@ -126,7 +126,7 @@ std::string make_digest(std::string& text) {
 
 const Command audit_command(
     Group::records, "audit", "print the audit log and verify its hash chain",
-    [](CLI::App& app) -> Run {
+    {DatabaseUrl::fallback, UnderWatch::administer}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<AuditOptions>();
       app.add_option("--since", options->since, "print only the events after this number");
       app.add_option("--holds", options->holds,

@@ -49,7 +49,8 @@ int start_benchmark(std::vector<std::string> arguments) {
 }
 
 const Command bench_command(
-    Group::records, "bench", "benchmark ql3 in temporary databases", [](CLI::App& app) -> Run {
+    Group::records, "bench", "benchmark ql3 in temporary databases", named_database_only,
+    [](CLI::App& app) -> Run {
       const auto arguments = std::make_shared<std::vector<std::string>>();
       for (const auto& [name, description] : benchmark_options) {
         const auto forward = [arguments, option = std::string(name)](const std::string& value) {

@@ -220,7 +220,7 @@ int dispatch(DispatchCommand& options) {
 const Command dispatch_command(
     Group::first_day, "dispatch",
     "run a program at most once for an item of a request: … -- PROGRAM ARGUMENTS",
-    [](CLI::App& app) -> Run {
+    named_database_only, [](CLI::App& app) -> Run {
       const auto into = std::make_shared<DispatchCommand>();
       DispatchRequest& request = into->request;
       app.add_option("--request", request.request_uid,

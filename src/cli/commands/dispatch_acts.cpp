@@ -121,7 +121,7 @@ std::shared_ptr<DispatchAct> declare_act(CLI::App& app) {
 
 const Command override_command(
     Group::dispatches, "override", "set the outcome of a dispatch attempt manually",
-    [](CLI::App& app) -> Run {
+    named_database_only, [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
       app.add_option("ATTEMPT", of->attempt, "UUID of the attempt, as shown by ql3 explain")
           ->required();
@@ -139,7 +139,7 @@ const Command override_command(
 
 const Command record_command(Group::dispatches, "record",
                              "record an action that ran but has no dispatch attempt",
-                             [](CLI::App& app) -> Run {
+                             named_database_only, [](CLI::App& app) -> Run {
                                const auto of = declare_act(app);
                                app.add_option("REQUEST", of->request, "request uid")->required();
                                app.add_option("ITEM", of->item, "item of the request")->required();
@@ -161,7 +161,7 @@ const Command record_command(Group::dispatches, "record",
 
 const Command confirm_command(
     Group::dispatches, "confirm-promotion", "allow dispatch again after a failover or restore",
-    [](CLI::App& app) -> Run {
+    named_database_only, [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
       app.add_option("--system-identifier", of->system_identifier,
                      "system identifier of the current primary")
@@ -178,7 +178,7 @@ const Command confirm_command(
 
 const Command halt_command(Group::dispatches, "halt-dispatch",
                            "block new dispatches immediately, until unhalt-dispatch",
-                           [](CLI::App& app) -> Run {
+                           named_database_only, [](CLI::App& app) -> Run {
                              const auto of = declare_act(app);
                              app.get_option("--yes")->description(
                                  "has no effect: this command never asks for confirmation");
@@ -187,7 +187,8 @@ const Command halt_command(Group::dispatches, "halt-dispatch",
                            });
 
 const Command unhalt_command(
-    Group::dispatches, "unhalt-dispatch", "lift a manual halt", [](CLI::App& app) -> Run {
+    Group::dispatches, "unhalt-dispatch", "lift a manual halt", named_database_only,
+    [](CLI::App& app) -> Run {
       const auto of = declare_act(app);
       app.add_option("HALT", of->halt, "UUID printed by halt-dispatch")->required();
       app.footer("Example: ql3 unhalt-dispatch UUID --reason 'outage resolved'");

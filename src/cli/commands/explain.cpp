@@ -121,7 +121,7 @@ int explain(const ExplainOptions& options) {
 
 const Command explain_command(
     Group::first_day, "explain", "explain the state of a job or dispatch, and how to change it",
-    [](CLI::App& app) -> Run {
+    {DatabaseUrl::fallback, UnderWatch::refresh_first}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ExplainOptions>();
       app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
       app.add_option("ID", options->id, "job id, or a dispatch's UUID or request uid")->required();

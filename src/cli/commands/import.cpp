@@ -63,7 +63,7 @@ int import_jobs(const ImportOptions& options) {
 
 const Command import_command(
     Group::records, "import", "import the recovery state of jobs from another system",
-    [](CLI::App& app) -> Run {
+    named_database_only, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ImportOptions>();
       app.add_option("KIND", options->kind, "Kind of the jobs.")->required();
       app.add_option("FILE", options->file,

@@ -49,8 +49,10 @@ Run declare_pause(CLI::App& app, const char* word) {
 }
 
 const Command pause_command(Group::targets, "pause", "pause recovery for a kind of job",
+                            {DatabaseUrl::fallback_for_jobs, UnderWatch::change_at_once},
                             [](CLI::App& app) { return declare_pause(app, "pause"); });
 const Command resume_command(Group::targets, "resume", "resume recovery for a kind of job",
+                             {DatabaseUrl::fallback_for_jobs, UnderWatch::change},
                              [](CLI::App& app) { return declare_pause(app, "resume"); });
 
 }  // namespace

@@ -69,6 +69,7 @@ int forget(const ForgetOptions& options) {
 
 const Command prune_command(Group::records, "prune",
                             "delete old history; pruned dispatches leave a tombstone",
+                            {DatabaseUrl::ignored, UnderWatch::administer},
                             [](CLI::App& app) -> Run {
                               const auto options = std::make_shared<PruneOptions>();
                               app.add_option(
@@ -87,7 +88,8 @@ const Command prune_command(Group::records, "prune",
 
 const Command forget_command(
     Group::dispatches, "forget",
-    "delete a request's tombstones, so that it can be dispatched again", [](CLI::App& app) -> Run {
+    "delete a request's tombstones, so that it can be dispatched again", named_database_only,
+    [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ForgetOptions>();
       app.add_option("REQUEST", options->request, "the request uid")->required();
       add_reason(app, options->reason);

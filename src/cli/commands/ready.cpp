@@ -96,7 +96,7 @@ int ready(const ReadyOptions& options) {
 
 const Command ready_command(Group::first_day, "ready",
                             "check the installation and the server's settings",
-                            [](CLI::App& app) -> Run {
+                            {DatabaseUrl::fallback, UnderWatch::read}, [](CLI::App& app) -> Run {
                               const auto options = std::make_shared<ReadyOptions>();
                               app.add_option("--for", options->needed_for,
                                              "run only the checks that this feature needs")

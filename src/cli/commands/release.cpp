@@ -209,11 +209,11 @@ Run declare_target_act(CLI::App& app, const TargetAct& what, const char* usual_s
 
 const Command release_command(
     Group::targets, "release", "return parked or waiting jobs to automatic recovery",
-    [](CLI::App& app) {
+    {DatabaseUrl::fallback_for_jobs, UnderWatch::change}, [](CLI::App& app) {
       return declare_target_act(app, releasing, "manual", {"manual", "retry", "resolved"});
     });
 const Command park_command(Group::targets, "park", "exclude jobs from automatic recovery",
-                           [](CLI::App& app) {
+                           {DatabaseUrl::fallback_for_jobs, UnderWatch::change}, [](CLI::App& app) {
                              return declare_target_act(
                                  app, parking, "retry",
                                  {"available", "claimed", "retry", "resolved"});

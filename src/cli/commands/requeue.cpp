@@ -194,7 +194,8 @@ Run declare_requeue(CLI::App& app) {
 }
 
 const Command requeue_command(Group::targets, "requeue",
-                              "requeue jobs whose worker you know has stopped", declare_requeue);
+                              "requeue jobs whose worker you know has stopped",
+                              {DatabaseUrl::preferred, UnderWatch::refresh_first}, declare_requeue);
 
 }  // namespace
 

@@ -87,7 +87,8 @@ Run declare_wrapper(CLI::App& app) {
 
 const Command wrapper_command(
     Group::first_day, "run",
-    "run a worker, so that its jobs are requeued even if its host vanishes", declare_wrapper);
+    "run a worker, so that its jobs are requeued even if its host vanishes",
+    {DatabaseUrl::preferred, UnderWatch::direct}, declare_wrapper);
 
 }  // namespace
 

@@ -191,7 +191,7 @@ int status(const DatabaseOptions& options, bool check) {
 }
 
 const Command status_command(Group::first_day, "status", "summarize jobs, claims and dispatches",
-                             [](CLI::App& app) -> Run {
+                             {DatabaseUrl::fallback, UnderWatch::read}, [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);
                                const auto check = std::make_shared<bool>(false);

@@ -277,23 +277,21 @@ void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
 
 namespace {
 
-const Command supervise_command(Group::first_day, "supervise",
-                                "check workers and requeue the jobs of dead ones",
-                                [](CLI::App& app) -> Run {
-                                  const auto options = std::make_shared<SuperviseOptions>();
-                                  app.add_option(
-                                         "--dsn", options->dsns,
-                                         "database URL or libpq connection string; may be repeated")
-                                      ->envname("QL3_DSN")
-                                      ->check(blank_fault)
-                                      ->allow_extra_args(false);
-                                  add_supervise_options(app, *options);
-                                  app.add_flag(
-                                      "--dry-run", options->dry_run,
-                                      "check one batch, print the verdicts and change nothing");
-                                  app.footer(supervise_codes);
-                                  return [options] { return supervise(*options); };
-                                });
+const Command supervise_command(
+    Group::first_day, "supervise", "check workers and requeue the jobs of dead ones",
+    {DatabaseUrl::fallback_for_jobs, UnderWatch::direct}, [](CLI::App& app) -> Run {
+      const auto options = std::make_shared<SuperviseOptions>();
+      app.add_option("--dsn", options->dsns,
+                     "database URL or libpq connection string; may be repeated")
+          ->envname("QL3_DSN")
+          ->check(blank_fault)
+          ->allow_extra_args(false);
+      add_supervise_options(app, *options);
+      app.add_flag("--dry-run", options->dry_run,
+                   "check one batch, print the verdicts and change nothing");
+      app.footer(supervise_codes);
+      return [options] { return supervise(*options); };
+    });
 
 }  // namespace
 

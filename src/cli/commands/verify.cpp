@@ -51,6 +51,7 @@ int verify(const DatabaseOptions& options) {
 }
 
 const Command verify_command(Group::records, "verify", "list rows that violate ql3's invariants",
+                             {DatabaseUrl::fallback, UnderWatch::administer},
                              [](CLI::App& app) -> Run {
                                const auto options = std::make_shared<DatabaseOptions>();
                                add_database_options(app, *options);

@@ -146,7 +146,7 @@ int watch_queues(WatchOptions options) {
 
 const Command watch_command(
     Group::first_day, "watch", "find the job queue and recover its jobs; needs no extension",
-    [](CLI::App& app) -> Run {
+    {DatabaseUrl::preferred, UnderWatch::direct}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<WatchOptions>();
       app.add_option("URL", options->url, "the queue's database; overrides --dsn")
           ->check(blank_fault);

@@ -50,7 +50,7 @@ Run declare_web(CLI::App& app) {
 }
 
 const Command web_command(Group::first_day, "web", "show what needs attention in a browser",
-                          declare_web);
+                          {DatabaseUrl::preferred, UnderWatch::read}, declare_web);
 
 }  // namespace
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <initializer_list>
 #include <memory>
 #include <utility>
 
@@ -20,15 +19,11 @@ namespace ql3::cli::watch {
 namespace {
 
 struct RoutedCommand {
-  std::string name;
+  UnderWatch mode;
   DatabaseOptions database;
   Parameter kind;
   std::vector<std::string> ids;
   bool dry_run;
-
-  bool is(std::initializer_list<std::string_view> names) const {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  }
 };
 
 Parameter typed_option(const CLI::App& command, const char* name) {
@@ -44,13 +39,12 @@ int run_with_watcher(const RoutedCommand& command, const Run& run) {
     control.drop();
     return run();
   }
-  // A pause must not wait for a database that is down.
-  if (command.name != "pause" && !before.wait()) {
+  if (command.mode != UnderWatch::change_at_once && !before.wait()) {
     log::warn("\"ql3 watch\" could not refresh its copy of the queue");
   }
   const int code = run();
   // ql3 requeue waits for the result of each job itself.
-  if (command.is({"explain", "requeue"}) || command.dry_run) return code;
+  if (command.mode == UnderWatch::refresh_first || command.dry_run) return code;
   if (WatcherRequest(control, command.kind).wait()) return code;
   log::error(
       "the queue's database has not confirmed this change; "
@@ -124,31 +118,30 @@ bool is_routed() { return replaced_dsn().has_value(); }
 
 std::string typed_dsn(const std::string& dsn) { return replaced_dsn().value_or(dsn); }
 
-Run route_command(CLI::App& command, Run run) {
+Run route_command(CLI::App& command, DatabaseUse use, Run run) {
   RoutedCommand routed{
-      command.get_name(),
+      use.under_watch,
       {typed_option(command, "--dsn").value_or(""), typed_option(command, "--json").has_value()},
       typed_option(command, "KIND"),
       {},
       typed_option(command, "--dry-run").has_value()};
   if (const CLI::Option* const ids = command.get_option_no_throw("ID")) routed.ids = ids->results();
   if (routed.kind && input::same_name(*routed.kind, "dispatch")) return run;
-  if (routed.name == "detach" && !routed.dry_run) {
+  if (routed.mode == UnderWatch::direct) return run;
+  if (routed.mode == UnderWatch::unregister) {
+    if (routed.dry_run) return run;
     return [routed, run] { return detach_watched(routed, run); };
   }
   const bool needs_watcher =
-      routed.is({"explain", "park", "pause", "release", "requeue", "resume"});
-  if (!needs_watcher && !routed.is({"audit", "prune", "ready", "status", "top", "verify", "web"})) {
-    return run;
-  }
+      routed.mode != UnderWatch::read && routed.mode != UnderWatch::administer;
   // See add_dsn_option().
   const char* const url = std::getenv("DATABASE_URL");
-  if (routed.database.dsn.empty() && url != nullptr && routed.is({"requeue", "web"})) {
+  if (routed.database.dsn.empty() && url != nullptr && use.url == DatabaseUrl::preferred) {
     routed.database.dsn = url;
   }
   const std::shared_ptr<PrivateAddress> address = running_private_server(routed.database.dsn);
-  // These cover the whole database, and the watcher's role is limited to its kinds.
-  const char* const role = routed.is({"audit", "prune", "verify"}) ? "postgres" : "ql3_watch";
+  // The watcher's role is limited to its kinds.
+  const char* const role = routed.mode == UnderWatch::administer ? "postgres" : "ql3_watch";
   if (address) {
     replaced_dsn() = std::exchange(routed.database.dsn, address->dsn(role));
     CLI::Option* const dsn = command.get_option("--dsn");

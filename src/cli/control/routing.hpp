@@ -8,7 +8,7 @@ namespace ql3::cli::watch {
 // Points a parsed recovery command at the private server of its database, if one is running, and
 // wraps it so that its changes reach the queue's database before it exits. Dispatch commands are
 // never routed.
-Run route_command(CLI::App& command, Run run);
+Run route_command(CLI::App& command, DatabaseUse use, Run run);
 
 // Whether the command was pointed at a private server.
 bool is_routed();

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/command.hpp"
 #include "cli/log.hpp"
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
@@ -15,10 +14,6 @@
 namespace ql3::cli {
 
 namespace {
-
-constexpr std::string_view commands_with_fallback[] = {
-    "attach",  "audit",  "detach", "explain",   "park", "pause", "ready",
-    "release", "resume", "status", "supervise", "top",  "verify"};
 
 // Empty if the variable is unset or blank.
 std::string database_variable(const char* name) {
@@ -34,7 +29,6 @@ bool libpq_environment_selects_database() {
 
 // Recovery commands change dispatches when they work on the built-in kind "dispatch".
 bool changes_dispatch_kind(const CLI::App& command) {
-  if (command.get_name() == "explain") return false;
   for (const char* name : {"KIND", "--probe"}) {
     const CLI::Option* const option = command.get_option_no_throw(name);
     if (option == nullptr) continue;
@@ -68,13 +62,12 @@ CLI::Option* add_dsn_option(CLI::App& app, std::string& into) {
       ->check(blank_fault);
 }
 
-void apply_database_url_fallback(CLI::App& command) {
+void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
   const std::string url = database_variable("DATABASE_URL");
   CLI::Option* const dsn = command.get_option_no_throw("--dsn");
   if (url.empty() || dsn == nullptr || dsn->count() > 0) return;
-  const bool is_eligible = std::count(std::begin(commands_with_fallback),
-                                      std::end(commands_with_fallback), command.get_name()) > 0;
-  if (!is_eligible || changes_dispatch_kind(command)) return;
+  if (use != DatabaseUrl::fallback && use != DatabaseUrl::fallback_for_jobs) return;
+  if (use == DatabaseUrl::fallback_for_jobs && changes_dispatch_kind(command)) return;
   if (libpq_environment_selects_database()) return;
   const std::string failure = default_connection_failure();
   if (failure.empty()) return;

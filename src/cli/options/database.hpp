@@ -3,11 +3,9 @@
 
 #include <string>
 
-#include <CLI/CLI.hpp>
+#include "cli/command.hpp"
 
 namespace ql3::cli {
-
-inline constexpr const char* dsn_help = "database URL or libpq connection string";
 
 // Adds --dsn, which defaults to QL3_DSN, then DATABASE_URL, then libpq's default. Not for commands
 // of version 1.0, which must keep their database, nor for commands that send or change dispatches.
@@ -15,6 +13,6 @@ CLI::Option* add_dsn_option(CLI::App& app, std::string& into);
 
 // For the recovery commands of version 1.0: sets --dsn to DATABASE_URL if nothing else is
 // configured and libpq's default connection fails. main() calls it with the parsed subcommand.
-void apply_database_url_fallback(CLI::App& command);
+void apply_database_url_fallback(CLI::App& command, DatabaseUrl use);
 
 }  // namespace ql3::cli
