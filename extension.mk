@@ -3,7 +3,9 @@
 
 EXTENSION = ql3 ql3_ledger
 MODULE_big = ql3
-DATA_built = $(EXTENSION:%=%--1.0.0--1.1.0.sql)
+# Each update script is joined from the files of src/sql/EXTENSION/NEW_VERSION, one file per subject.
+updates = 1.0.0--1.1.0 1.1.0--1.2.0
+DATA_built = $(foreach update,$(updates),$(EXTENSION:%=%--$(update).sql))
 DATA = $(filter-out $(DATA_built),$(wildcard ql3--*.sql ql3_ledger--*.sql))
 SOURCES := $(sort $(shell find src/core src/pg -name '*.cpp'))
 
@@ -69,9 +71,8 @@ build/extension/%.o: %.cpp build/extension/flags
 
 $(shlib): src/pg/exports.map
 
-# An update script is joined from one file per subject.
-%--1.0.0--1.1.0.sql: $(wildcard src/sql/*/1.1.0 src/sql/*/1.1.0/*.sql)
-	@cat $(sort $(wildcard src/sql/$*/1.1.0/*.sql)) >$@
+$(DATA_built): %.sql: $(wildcard src/sql/*/*/ src/sql/*/*/*.sql)
+	@cat $(sort $(wildcard src/sql/$(firstword $(subst --, ,$*))/$(lastword $(subst --, ,$*))/*.sql)) >$@
 
 update-scripts: $(DATA_built)
 
