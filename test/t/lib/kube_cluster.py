@@ -14,7 +14,8 @@ from datetime import datetime, timezone
 from probe_server import make_certificate
 from tap import ROOT, until
 
-PACKAGES = ["kubernetes-server=1.34.3", "etcd=3.4.16"]
+VERSION = "1.34.3"
+PACKAGES = [f"kubernetes-server={VERSION}", "etcd=3.4.16"]
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 # The permissions that docs/probes.md recommends, and the least that works.
@@ -42,7 +43,9 @@ def programs():
     if "KUBE_BIN" in os.environ:
         return os.environ["KUBE_BIN"]
     prefix = f"{ROOT}/build/tools/kubernetes"
-    subprocess.run([f"{ROOT}/test/tools/install-conda", prefix, *PACKAGES], check=True)
+    os.makedirs(os.path.dirname(prefix), exist_ok=True)
+    # Two tests may get here at once.
+    subprocess.run(["flock", f"{prefix}.lock", f"{ROOT}/test/tools/install-conda", prefix, *PACKAGES], check=True)
     return f"{prefix}/bin"
 
 
