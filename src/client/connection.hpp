@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -70,6 +71,18 @@ class QL3_API Connection {
   // Runs a script, which begins and ends its own transaction. Throws as query() does: at an error
   // nothing of that transaction stays.
   void run(const std::string& script, Clock::Length limit);
+
+  // The same, and returns the rows of the script's last statement that has any. A script without
+  // BEGIN is one transaction, and an error in it leaves the connection open.
+  Result query_script(const std::string& script, Clock::Length limit);
+
+  // Subscribes the session to `channel`, an SQL identifier, once for each session. Does nothing
+  // behind a pooler, which would leave the subscription to its other clients. Throws StoreError.
+  void listen(const std::string& channel, Clock::Length limit);
+
+  // Waits until a notification has arrived since the previous call, or may have been lost with the
+  // session. False after `until` or `stop`, and at once without a subscription.
+  bool await_notification(Clock::Time until, std::stop_token stop);
 
   void drop() noexcept;
 

@@ -1,12 +1,14 @@
+#include "client/base/process.hpp"
 #include "client/connection.hpp"
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
+#include <utility>
 #include <vector>
 
 #include <libpq-fe.h>
 #include <poll.h>
+#include <sys/eventfd.h>
 
 #include "client/database/libpq_connect.hpp"
 #include "client/database/values.hpp"
@@ -39,67 +41,7 @@ void decode_fields(PGresult* result, const input::Transcoder& transcoder) {
   }
 }
 
-void add_element(std::string& array, std::string_view element) {
-  if (array.size() > 1) array += ',';
-  array += '"';
-  for (const char c : element) {
-    if (c == '"' || c == '\\') array += '\\';
-    array += c;
-  }
-  array += '"';
-}
-
 }  // namespace
-
-std::string array_parameter(std::span<const std::string> elements) {
-  std::string text = "{";
-  for (const std::string& element : elements) add_element(text, element);
-  return text += '}';
-}
-
-std::string array_parameter(std::span<const Parameter> elements) {
-  std::string text = "{";
-  for (const Parameter& element : elements) {
-    if (element) {
-      add_element(text, *element);
-    } else {
-      text += text.size() > 1 ? ",NULL" : "NULL";
-    }
-  }
-  return text += '}';
-}
-
-int Result::rows() const noexcept { return PQntuples(raw(rows_)); }
-
-bool Result::is_null(int row, int column) const noexcept {
-  return PQgetisnull(raw(rows_), row, column) != 0;
-}
-
-std::string_view Result::text(int row, int column) const noexcept {
-  return {PQgetvalue(raw(rows_), row, column),
-          static_cast<std::size_t>(PQgetlength(raw(rows_), row, column))};
-}
-
-Parameter Result::optional_text(int row, int column) const {
-  if (is_null(row, column)) return std::nullopt;
-  return std::string(text(row, column));
-}
-
-std::int64_t Result::integer(int row, int column) const {
-  const std::string_view digits = text(row, column);
-  std::int64_t value = 0;
-  const auto [end, fault] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (fault != std::errc() || end != digits.data() + digits.size() || digits.empty()) {
-    malformed("the response lacks a number");
-  }
-  return value;
-}
-
-bool Result::boolean(int row, int column) const {
-  const std::string_view value = text(row, column);
-  if (value != "t" && value != "f") malformed("the response lacks a boolean");
-  return value == "t";
-}
 
 struct Connection::Link {
   explicit Link(LibpqConnection made) : connection(made.release()) {}
@@ -108,16 +50,24 @@ struct Connection::Link {
   Link& operator=(const Link&) = delete;
 
   // Waits until the socket is ready; false when `until` came first. What is there already counts
-  // even then: a process that was frozen finds its answer waiting.
-  bool wait(short events, Clock::Time until) const {
+  // even then: a process that was frozen finds its answer waiting. Input on `other` also ends the
+  // wait.
+  bool wait(short events, Clock::Time until, int other = -1) const {
     for (;;) {
       const auto left =
           std::chrono::ceil<std::chrono::milliseconds>(until - BootClock::now()).count();
-      pollfd ready{PQsocket(connection), events, 0};
-      const int count =
-          poll(&ready, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000)));
+      pollfd ready[] = {{PQsocket(connection), events, 0}, {other, POLLIN, 0}};
+      const int count = poll(ready, 2, static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000)));
       if (count > 0) return true;
       if (left <= 0 || (count < 0 && errno != EINTR)) return false;
+    }
+  }
+
+  // Any role can send notifications, so they must not pile up in libpq.
+  void take_notifications() {
+    while (PGnotify* const notification = PQnotifies(connection)) {
+      PQfreemem(notification);
+      notified = true;
     }
   }
 
@@ -156,6 +106,9 @@ struct Connection::Link {
   PGconn* connection;
   // The server sends and expects text in its own encoding.
   bool converts_in_client = false;
+  bool listen_tried = false;
+  bool listening = false;
+  bool notified = false;
 };
 
 Connection::Connection(ConnectionOptions options) : options_(std::move(options)) {
@@ -202,7 +155,7 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
       if (PQconsumeInput(connection) == 0) throw lost(broken);
     }
   }
-  std::shared_ptr<void> first;
+  std::shared_ptr<void> answer;
   for (;;) {
     while (PQisBusy(connection) != 0) {
       if (!link_->wait(POLLIN, until)) throw lost(silent);
@@ -211,13 +164,13 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
     PGresult* const next = PQgetResult(connection);
     if (next == nullptr) break;
     std::shared_ptr<void> owned(next, [](void* rows) { PQclear(static_cast<PGresult*>(rows)); });
-    if (first == nullptr || PQresultStatus(next) == PGRES_FATAL_ERROR) {
-      // Of several errors the first counts: a FATAL one is followed by libpq's own.
-      if (first == nullptr || PQresultStatus(raw(first)) != PGRES_FATAL_ERROR) first = owned;
-    }
+    // Of several errors the first counts: a FATAL one is followed by libpq's own.
+    const bool failed = answer != nullptr && PQresultStatus(raw(answer)) == PGRES_FATAL_ERROR;
+    if (answer == nullptr || (!failed && PQresultStatus(next) != PGRES_COMMAND_OK)) answer = owned;
   }
-  if (first == nullptr) throw lost(broken);
-  return first;
+  if (answer == nullptr) throw lost(broken);
+  link_->take_notifications();
+  return answer;
 }
 
 // Whether no transaction is left open. A link that is broken or has one is given up.
@@ -309,8 +262,12 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
 }
 
 void Connection::run(const std::string& script, Clock::Length limit) {
+  query_script(script, limit);
+}
+
+Result Connection::query_script(const std::string& script, Clock::Length limit) {
   const Clock::Time until = BootClock::now() + limit;
-  // A script's rows are not read, so the server can do the converting.
+  // The server does the converting for a script.
   if (link_ && link_->converts_in_client) drop();
   open(until, limit);
   if (PQsendQuery(link_->connection, script.c_str()) == 0) {
@@ -321,6 +278,36 @@ void Connection::run(const std::string& script, Clock::Length limit) {
   const bool idle = settled();
   refuse_error(answer);
   if (!idle) throw StoreError(StoreCode::lost_reply, "the script's end was not confirmed");
+  return Result(answer);
+}
+
+void Connection::listen(const std::string& channel, Clock::Length limit) {
+  if (link_ && link_->listen_tried) return;
+  // A pooler makes up the process ID that it announces.
+  const Result backend = query("SELECT pg_catalog.pg_backend_pid()", {}, limit);
+  if (!link_) return;
+  link_->listen_tried = true;
+  if (backend.integer(0, 0) != PQbackendPID(link_->connection)) return;
+  if (PQsendQuery(link_->connection, ("LISTEN " + channel).c_str()) == 0) return drop();
+  const std::shared_ptr<void> answer = receive(BootClock::now() + limit);
+  if (settled() && link_) link_->listening = PQresultStatus(raw(answer)) == PGRES_COMMAND_OK;
+}
+
+bool Connection::await_notification(Clock::Time until, std::stop_token stop) {
+  if (!link_ || !link_->listening) return false;
+  const Descriptor stopped(eventfd(0, EFD_CLOEXEC));
+  if (!stopped.open()) return false;
+  const std::stop_callback on_stop(stop, [&] { eventfd_write(stopped.number(), 1); });
+  while (!std::exchange(link_->notified, false)) {
+    if (stop.stop_requested() || BootClock::now() >= until) return false;
+    if (!link_->wait(POLLIN, until, stopped.number())) return false;
+    if (PQconsumeInput(link_->connection) == 0) {
+      drop();
+      return true;
+    }
+    link_->take_notifications();
+  }
+  return true;
 }
 
 }  // namespace ql3
