@@ -1,4 +1,4 @@
-"""Presets that a release attached keep working without being attached again."""
+"""Presets that a release installed as plain scripts keep working. test/t/release_fleets covers later ones."""
 
 import ast
 import os
@@ -12,7 +12,7 @@ PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836
 
 def fixtures(tree):
     """The queue tables and expected results of the release's own preset test."""
-    if not (tree / "queues").exists():
+    if not (tree / "queues").exists() or (tree / "queues/common").exists():
         return {}
     for node in ast.parse((tree / "test/t/presets").read_text()).body:
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "QUEUES":

@@ -28,9 +28,13 @@ def output(*command, **options):
     return result.stdout
 
 
+def listed_commits():
+    return [line for line in (HERE / "commits").read_text().splitlines() if line and not line.startswith("#")]
+
+
 def released_commits():
     """QL3_RELEASES selects some of them."""
-    listed = [line for line in (HERE / "commits").read_text().splitlines() if line and not line.startswith("#")]
+    listed = listed_commits()
     for commit in listed:
         if attempt("git", "-C", ROOT, "cat-file", "-e", commit).returncode:
             print(f"1..0 # SKIP release {commit} is not in this checkout's history: run git fetch --unshallow --tags")
@@ -41,6 +45,15 @@ def released_commits():
 def build(commit):
     """The release's source tree, with its ql3.so."""
     return Path(output(HERE / "build", commit, PG_CONFIG).strip())
+
+
+def has_fleet(commit):
+    """Whether the release has ql3 run and ql3 watch, which keep state outside the extension."""
+    return not attempt("git", "-C", ROOT, "cat-file", "-e", f"{commit}:docs/run.md").returncode
+
+
+def build_cli(commit):
+    return Path(output(HERE / "build", commit, PG_CONFIG, "cli").strip(), "build/bin/ql3")
 
 
 class Database:
@@ -92,7 +105,7 @@ class Server(Throwaway):
         shutil.rmtree(self.files, ignore_errors=True)
         self.files.mkdir(parents=True)
         atexit.register(shutil.rmtree, self.files)
-        output("cp", "-al", PGROOT, self.files / "pgroot")
+        output("cp", "-al", PGROOT.resolve(), self.files / "pgroot")
         os.environ["QL3_PGROOT"] = str(self.files / "pgroot")
         super().__init__(name)
         settings = dict(line.split("=", 1) for line in Path(self.dir, "throwaway").read_text().splitlines())
