@@ -82,20 +82,27 @@ SELECT id AS incarnation,
 -- another client's name on it. A name is reliable if it came in the startup packet, or if it has
 -- the suffix of PgBouncer's application_name_add_host or of "ql3 run --trust-pooler".
 CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation() RETURNS text
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $ql3$
 DECLARE
-  tag text := current_setting('application_name');
+  tag constant text := current_setting('application_name');
+  mine constant text := left(tag, 20) || '/' || session_user::text;
 BEGIN
-  IF tag LIKE 'ql3:________________ - %' THEN
-    RETURN left(tag, 20) || '/' || session_user::text;
-  ELSIF tag LIKE 'ql3:________________' THEN
+  IF tag LIKE 'ql3:________________' THEN
     -- Resetting the name returns its startup value, far faster than pg_settings does.
-    IF set_config('application_name', NULL, true) = tag THEN
-      RETURN tag || '/' || session_user::text;
+    IF set_config('application_name', NULL, true) <> tag THEN
+      PERFORM set_config('application_name', tag, true);
+      RETURN NULL;
     END IF;
-    PERFORM set_config('application_name', tag, true);
+  ELSIF tag NOT LIKE 'ql3:________________ - %' THEN
+    RETURN NULL;
   END IF;
-  RETURN NULL;
+
+  -- "ql3 run -- pm2 start" passes the tag to a daemon and exits. A statement that starts after the
+  -- recorded end shows that the record says nothing about this worker.
+  PERFORM FROM @schema@.@prefix@_incarnations WHERE id = mine AND ended_at < statement_timestamp();
+  RETURN CASE WHEN NOT FOUND THEN mine END;
+EXCEPTION WHEN insufficient_privilege OR undefined_table OR invalid_schema_name THEN
+  RETURN NULL;  -- The caller's fetch must succeed, also after the table was moved or dropped.
 END $ql3$;
 
 -- A new row cannot expire before its first renewal: if this reply is lost, the wrapper does not
@@ -199,7 +206,9 @@ SET search_path = pg_catalog, pg_temp AS $ql3$
    WHERE id = (SELECT id FROM @schema@.@prefix@_incarnations
                 WHERE id = tag || '/' || session_user::text AND role = session_user
                   AND ended_at IS NOT NULL AND released_at IS NULL
-                  FOR UPDATE SKIP LOCKED)
+                  FOR UPDATE SKIP LOCKED);
+  -- Supervisors that listen look at their sources now, instead of at the next poll.
+  NOTIFY ql3_incarnation
 $ql3$;
 
 -- Releases each ended incarnation of the caller's role once none of its sessions can commit, and
@@ -211,6 +220,8 @@ DECLARE
   dead record;
   backend record;
   tag text;
+  has_job boolean;
+  callers_role constant text := current_setting('role');
   owned boolean;
   last_request timestamptz;
   waiting boolean;
@@ -219,17 +230,29 @@ BEGIN
     tag := left(dead.id, 20);
     waiting := false;
     PERFORM pg_stat_clear_snapshot();
+    -- A job names the tag only if the worker claimed it over a direct connection.
+    has_job := false;
+    IF EXISTS (SELECT FROM pg_stat_activity WHERE application_name = tag) THEN
+      has_job := @schema@.@prefix@_incarnation_has_job(tag);
+    END IF;
+
+    -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
+    PERFORM set_config('role', 'none', true);
     FOR backend IN
       SELECT * FROM pg_stat_activity
        WHERE left(application_name, 20) = tag AND usename = session_user
          AND datname = current_database() AND pid <> pg_backend_pid()
     LOOP
-      IF backend.application_name = tag THEN
-        -- A job names the tag only if the worker claimed it over a direct connection.
+      IF backend.application_name = tag AND has_job AND dead.wait_status = 0 THEN
+        -- A process that exits normally closes its connections. This one may belong to a live
+        -- worker that the command started elsewhere, as "docker run -d" does.
+        owned := false;
+        waiting := true;
+      ELSIF backend.application_name = tag THEN
         owned := NOT dead.pooled
                  AND backend.client_addr IS NOT DISTINCT FROM dead.client_addr
                  AND backend.backend_start >= dead.started_at
-                 AND @schema@.@prefix@_incarnation_has_job(tag);
+                 AND has_job;
 
         -- The worker may also have used a pooler at its own address, which can leave the tag to
         -- another client. The worker's sessions are silent. After an exit they also end by
@@ -262,6 +285,7 @@ BEGIN
         waiting := true;
       END IF;
     END LOOP;
+    PERFORM set_config('role', callers_role, true);
 
     IF waiting THEN
       RETURN NEXT tag;
@@ -272,7 +296,7 @@ BEGIN
 END $ql3$;
 
 -- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
--- again if it is still alive.
+-- again if it is still alive. Nor does a lease whose role has no wrapper left.
 CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_prune() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
@@ -281,7 +305,8 @@ BEGIN
    WHERE id = ANY (ARRAY(
            SELECT i.id FROM @schema@.@prefix@_incarnations AS i
             WHERE (i.released_at < now() - interval '2 hours'
-                   OR NOT i.freezes AND i.renewed_at < now() - interval '7 days')
+                   OR NOT i.freezes AND i.renewed_at < now() - interval '2 hours'
+                   OR i.renewed_at < now() - interval '7 days')
               AND i.id NOT IN (SELECT job.incarnation FROM @source@ AS job
                                 WHERE job.incarnation IS NOT NULL)
             LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));
