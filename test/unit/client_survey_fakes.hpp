@@ -33,7 +33,7 @@ inline ProbeAnswer answer_of(WorkerState state) {
 }
 
 // Waiting takes no real time: the clock jumps to the end of the wait.
-class JumpingClock final : public Clock {
+class SurveyClock final : public Clock {
  public:
   Time now() const override { return time; }
   void wait(std::unique_lock<std::mutex>&, std::condition_variable&, Time until) override {
@@ -109,7 +109,7 @@ class FakeSurveyStore final : public SurveyStore {
     for (const auto& [name, each] : added) sightings[name] = each;
   }
 
-  JumpingClock clock;
+  SurveyClock clock;
   std::map<std::string, std::vector<Job>> jobs;  // by kind
   std::size_t batch_size = 1000;
   SightingsByName sightings;
