@@ -60,8 +60,9 @@ TEST(EmbeddedProbes, Process) {
   };
   ProcessProbe probe(true);
   EXPECT_EQ(embedded_verdict(probe, columns(read_host_name(), getpid())), Verdict::running);
-  EXPECT_EQ(embedded_verdict(probe, columns(read_host_name(), 4194305)), Verdict::not_running);
-  EXPECT_EQ(embedded_verdict(probe, columns("elsewhere.example", 4194305)), Verdict::unknown);
+  EXPECT_EQ(embedded_verdict(probe, columns(read_host_name(), 4194303)), Verdict::not_running);
+  EXPECT_EQ(embedded_verdict(probe, columns(read_host_name(), 4194305)), Verdict::unknown);
+  EXPECT_EQ(embedded_verdict(probe, columns("elsewhere.example", 4194303)), Verdict::unknown);
 }
 
 TEST(EmbeddedProbes, Kubernetes) {

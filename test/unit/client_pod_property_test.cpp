@@ -3,7 +3,7 @@
 //
 // The simulation keeps to the assumptions in docs/probes.md. Everything else varies: naming,
 // sidecars, reused names and addresses, clock offsets, late status, partitions, forced deletion,
-// permissions, and supervisors that are restarted or absent.
+// grace periods, permissions, and supervisors that are restarted or absent.
 #include <algorithm>
 #include <cstdlib>
 #include <deque>
@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 class SimulatedCluster {
  public:
-  explicit SimulatedCluster(unsigned seed) : random_(seed) {
+  explicit SimulatedCluster(unsigned seed, Duration grace = {}) : random_(seed), grace_(grace) {
     for (Machine& machine : machines_) machine.offset = 100ms * (below(2) ? below(81) - 40 : 0);
   }
 
@@ -54,6 +54,7 @@ class SimulatedCluster {
     bool in_api = true;
     bool stopped = false;
     UnixTime stopped_at{};
+    std::optional<UnixTime> told_to_stop;
     int run = 0;  // of the worker's container
     UnixTime run_began{};
   };
@@ -96,6 +97,7 @@ class SimulatedCluster {
     if (!real.machine->reachable) return;
     pod.created = pod.scheduled = std::chrono::floor<std::chrono::seconds>(now_);
     pod.phase = "Pending";
+    pod.grace = grace_;
     pod.containers.emplace_back().name = "worker";
     if (sidecars_) pod.containers.emplace_back().name = "proxy";
     real.reported = pod;
@@ -188,7 +190,8 @@ class SimulatedCluster {
     }
     for (RealPod& pod : pods_) {
       if (!pod.machine->reachable) continue;
-      if (!pod.in_api && !pod.stopped) stop(pod);
+      if (!pod.in_api && !pod.told_to_stop) pod.told_to_stop = now_;
+      if (pod.told_to_stop && !pod.stopped && now_ >= *pod.told_to_stop + grace_) stop(pod);
       if (!pod.in_api || below(status_lag_) != 0) continue;
       pod.in_api = !pod.reported.terminal();
       pod.reported = pod.truth;
@@ -263,6 +266,7 @@ class SimulatedCluster {
   }
 
   std::mt19937 random_;
+  const Duration grace_;
   const Naming naming_ = static_cast<Naming>(below(static_cast<int>(Naming::count)));
   const bool river_ = below(2) == 0;
   const bool sidecars_ = below(2) == 0;
@@ -287,7 +291,7 @@ TEST(PodProperty, LiveWorkerIsNeverJudgedDead) {
   int recovered = 0, seen_running = 0;
   for (int seed = 0; seed < seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
-    SimulatedCluster cluster(static_cast<unsigned>(seed));
+    SimulatedCluster cluster(static_cast<unsigned>(seed), 20s * (seed % 3));
     cluster.run();
     recovered += cluster.recovered;
     seen_running += cluster.seen_running;

@@ -69,11 +69,15 @@ struct MissingPodGuards : testing::Test {
     cluster.nodes[""] = cluster.nodes["node"];
     space.name = "jobs";
     space.listed = space.current = now - 30s;
-    sightings = {{"", "jobs", subject.pod, "uid", "node", true, 900h, {}, 999h, {}, false}};
+    sightings = {{"", "jobs", subject.pod, "uid", "node", true, 900h, {}, 999h, {}, false, 0s}};
     ASSERT_EQ(verdict(), Verdict::not_running);
   }
   Verdict verdict() const {
     return kube::judge_pods(subject, cluster, {space}, sightings).answer.verdict;
+  }
+  void note_sightings() {
+    const kube::PodRuling ruling = kube::judge_pods(subject, cluster, {space}, sightings);
+    sightings = {kube::pod_sighting_of(kube::to_sighting(ruling.record.at(0))).value()};
   }
 
   Worker subject;
@@ -86,7 +90,26 @@ TEST_F(MissingPodGuards, NeverSeen) {
   sightings.clear();
   EXPECT_EQ(verdict(), Verdict::unknown);
   cluster.all_workers = true;
+  note_sightings();
+  cluster.nodes[""].renewed = 1000h + kube::default_grace - 1s;
+  EXPECT_EQ(verdict(), Verdict::unknown);
+  cluster.nodes[""].renewed = 1000h + kube::default_grace;
   EXPECT_EQ(verdict(), Verdict::not_running);
+}
+
+TEST_F(MissingPodGuards, GracePeriodStartsWhenTheNodeReturns) {
+  sightings.front().grace = 20s;
+  note_sightings();
+  EXPECT_EQ(verdict(), Verdict::unknown);
+  cluster.nodes["node"].renewed = 1000h + 20s;
+  EXPECT_EQ(verdict(), Verdict::not_running);
+}
+
+TEST_F(MissingPodGuards, SightingOfAnEarlierReleaseHasTheDefaultGrace) {
+  const Sighting stored{"uid",
+                        R"({"cluster":"","namespace":"jobs","pod":"worker-abcde","node":"node",
+                                   "unique":true,"began":1,"skew":0,"seen":2,"stopped":false})"};
+  EXPECT_EQ(kube::pod_sighting_of(stored).value().grace, 30s);
 }
 
 TEST_F(MissingPodGuards, SeenAfterTheLastList) {
@@ -133,7 +156,7 @@ TEST(WrapperGuards, UnreleasedIncarnation) {
     Worker subject;
     subject.incarnation = "tag";
     subject.incarnation_state = state;
-    return incarnation_evidence(subject).value_or(ProbeAnswer()).verdict;
+    return incarnation_evidence(subject).value_or(Evidence()).answer.verdict;
   };
   EXPECT_EQ(verdict("expired"), Verdict::not_running);
   EXPECT_EQ(verdict("lapsed"), Verdict::unknown);

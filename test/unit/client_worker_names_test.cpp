@@ -1,7 +1,6 @@
-// Worker names as the queues write them, and the combination of several kinds of evidence.
+// Worker names as the queues write them.
 #include <gtest/gtest.h>
 
-#include "client/evidence/combined_probe.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3 {
@@ -56,29 +55,6 @@ TEST(WorkerNames, ShortAndQualifiedHosts) {
   EXPECT_TRUE(may_be_same_host(normalized_host("WEB1"), normalized_host("web1.example.com.")));
   EXPECT_FALSE(may_be_same_host("web1.east.example", "web1.west.example"));
   EXPECT_FALSE(may_be_same_host("192", "192.0.2.7"));
-}
-
-TEST(CombinedEvidence, LifeWinsExceptOverTheExitOfThatVeryWorker) {
-  const ProbeAnswer alive{Verdict::running, Why::none, {}, {}};
-  const ProbeAnswer dead{Verdict::not_running, Why::none, {}, "{}"};
-  const ProbeAnswer followed{Verdict::not_running, Why::none, {}, R"({"boot_id":"b"})"};
-  const ProbeAnswer unknown = no_answer("");
-  const auto verdict = [](const WorkerEvidence& evidence, const char* wrapper_state = "") {
-    Worker subject;
-    subject.incarnation_state = wrapper_state;
-    return combine_evidence(subject, evidence).verdict;
-  };
-  // In the order process, pod, wrapper.
-  EXPECT_EQ(verdict({alive, dead, dead}, "exited"), Verdict::running);
-  EXPECT_EQ(verdict({dead, alive, {}}), Verdict::running);
-  EXPECT_EQ(verdict({unknown, dead, alive}), Verdict::running);
-  EXPECT_EQ(verdict({unknown, alive, dead}, "expired"), Verdict::running);
-  EXPECT_EQ(verdict({followed, alive, alive}), Verdict::not_running);
-  EXPECT_EQ(verdict({dead, {}, alive}), Verdict::not_running);
-  EXPECT_EQ(verdict({unknown, alive, dead}, "exited"), Verdict::not_running);
-  EXPECT_EQ(verdict({unknown, unknown, dead}, "expired"), Verdict::not_running);
-  EXPECT_EQ(verdict({unknown, dead, unknown}), Verdict::not_running);
-  EXPECT_EQ(verdict({unknown, unknown, unknown}), Verdict::unknown);
 }
 
 }  // namespace

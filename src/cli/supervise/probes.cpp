@@ -52,7 +52,7 @@ class ProbeChooser {
 
  private:
   struct BuiltIn {
-    std::shared_ptr<WorkerProbe> process;
+    std::shared_ptr<EvidenceSource> process;
     std::vector<kube::Scope> scopes;
   };
 
@@ -90,7 +90,7 @@ class ProbeChooser {
       throw std::invalid_argument("the process probe must be process: or process:container");
     }
     // Kinds share a probe, and with it one limit on pidfds.
-    std::shared_ptr<WorkerProbe>& probe = process_probes_[mode];
+    std::shared_ptr<EvidenceSource>& probe = process_probes_[mode];
     if (!probe) probe = make_process_probe(!mode.empty());
     if (std::exchange(built_in_[kind].process, probe)) {
       throw std::invalid_argument(fmt::format("kind {} already has a probe", kind));
@@ -125,8 +125,8 @@ class ProbeChooser {
 
   const SuperviseOptions& options_;
   ProbeChoice choice_;
-  std::map<std::string, BuiltIn> built_in_;                             // by kind
-  std::map<std::string, std::shared_ptr<WorkerProbe>> process_probes_;  // by mode
+  std::map<std::string, BuiltIn> built_in_;                                // by kind
+  std::map<std::string, std::shared_ptr<EvidenceSource>> process_probes_;  // by mode
   std::shared_ptr<kube::Cluster> cluster_;
   bool uses_https_ = false;
 };

@@ -2,24 +2,13 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 
-#include "client/worker/worker_probe.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3 {
 
-// What each source of evidence reports about one worker; empty where it does not apply.
-struct WorkerEvidence {
-  std::optional<ProbeAnswer> process;
-  std::optional<ProbeAnswer> pod;
-  std::optional<ProbeAnswer> wrapper;
-};
-
-// Evidence of life wins, except that a pod or a wrapper can outlive a worker that ran inside it.
-ProbeAnswer combine_evidence(const Worker& worker, const WorkerEvidence& evidence);
-
-// Either probe may be null.
-std::shared_ptr<WorkerProbe> combine_probes(std::shared_ptr<WorkerProbe> process,
-                                            std::shared_ptr<WorkerProbe> kubernetes);
+// Either source may be null.
+std::shared_ptr<WorkerProbe> combine_probes(std::shared_ptr<EvidenceSource> process,
+                                            std::shared_ptr<EvidenceSource> kubernetes);
 
 }  // namespace ql3

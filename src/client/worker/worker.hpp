@@ -38,6 +38,11 @@ struct Worker {
   std::string incarnation_state;
   std::optional<int> incarnation_status;
 
+  // Whether its wrapper has missed a renewal, and so may have frozen it.
+  bool lease_overdue() const {
+    return incarnation_state == "lapsed" || incarnation_state == "expired";
+  }
+
   bool operator==(const Worker&) const = default;
 };
 

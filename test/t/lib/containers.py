@@ -59,9 +59,11 @@ class Container(Logged):
 
     The container can write to SCRATCH only. `env` is its whole environment, and a socket directory in PGHOST is mounted.
     `init` is the PID of its first process on the host. `resources` is linux.resources of the OCI specification.
+    With `host_pids`, it shares the host's PID namespace, as with `docker run --pid=host`.
     """
 
-    def __init__(self, command, env=None, *, hostname="container", cwd=SCRATCH, uid=0, capabilities=CAPABILITIES, resources=None):
+    def __init__(self, command, env=None, *, hostname="container", cwd=SCRATCH, uid=0, capabilities=CAPABILITIES, resources=None,
+                 host_pids=False):
         self.runc_command = [runtimes() / "runc", "--root", SCRATCH / "runc"]
         bundle = Path(tempfile.mkdtemp(dir=SCRATCH, prefix="container"))
         self.id = bundle.name
@@ -81,7 +83,7 @@ class Container(Logged):
                         "env": [f"{name}={value}" for name, value in env.items()], "noNewPrivileges": True,
                         "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), granted)},
             "linux": {"cgroupsPath": f"/{CGROUP}/{self.id}", "resources": resources or {},
-                      "namespaces": [{"type": kind} for kind in ("pid", "mount", "uts", "ipc", "network")]}}))
+                      "namespaces": [{"type": kind} for kind in ["mount", "uts", "ipc", "network"] + ["pid"] * (not host_pids)]}}))
         super().__init__([*self.runc_command, "run", "--bundle", bundle, "--pid-file", bundle / "pid", self.id])
         until(lambda: (bundle / "pid").exists() or self.poll() is not None, "runc", pause=0.02)
         if not (bundle / "pid").exists():

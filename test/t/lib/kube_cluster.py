@@ -148,7 +148,7 @@ class Pod:
 
     def __init__(self, cluster, namespace, name, *, ip=None, clock=0, metadata=None, **spec):
         self.cluster, self.clock = cluster, clock
-        spec = {"nodeName": "node", "containers": [{"name": "worker", "image": "app"}], **spec}
+        spec = {"nodeName": "node", "terminationGracePeriodSeconds": 1, "containers": [{"name": "worker", "image": "app"}], **spec}
         metadata = {"generateName" if name.endswith("-") else "name": name, **(metadata or {})}
         pods = f"/api/v1/namespaces/{namespace}/pods"
         created = cluster.call("POST", pods, {"metadata": metadata, "spec": spec})["metadata"]

@@ -40,24 +40,27 @@ ProbeAnswer inferred_lease_expiry(const std::string& tag) {
 
 }  // namespace
 
-std::optional<ProbeAnswer> incarnation_evidence(const Worker& worker) {
+std::optional<Evidence> incarnation_evidence(const Worker& worker) {
   if (worker.incarnation.empty()) return std::nullopt;
   const std::string tag = ascii_text(clean_text(worker.incarnation, 100));
   const std::string& state = worker.incarnation_state;
-  if (state == "exited") return observed_wrapper_exit(tag, worker.incarnation_status);
-  if (state == "expired") return inferred_lease_expiry(tag);
+  if (state == "exited") {
+    return Evidence{Sign::wrapper_exit, observed_wrapper_exit(tag, worker.incarnation_status)};
+  }
+  if (state == "expired") return Evidence{Sign::lease_expired, inferred_lease_expiry(tag)};
   if (state == "running") {
-    return ProbeAnswer{Verdict::running, Why::none, "ql3 run holds the lease of worker " + tag, {}};
+    return Evidence{Sign::lease_held,
+                    {Verdict::running, Why::none, "ql3 run holds the lease of worker " + tag, {}}};
   }
   // Both conditions can end by themselves, so neither may lead to parking the job.
   if (state == "lapsed") {
-    return no_answer("worker " + tag +
-                     " is not renewing its lease and is not released yet; "
-                     "releasing it needs a running ql3 run of the same role");
+    return Evidence{Sign::none, no_answer("worker " + tag +
+                                          " is not renewing its lease and is not released yet; "
+                                          "releasing it needs a running ql3 run of the same role")};
   }
-  return no_answer("worker " + tag +
-                   " is not registered; ql3 run must connect to this database "
-                   "as the worker's role");
+  return Evidence{Sign::none, no_answer("worker " + tag +
+                                        " is not registered; ql3 run must connect to this database "
+                                        "as the worker's role")};
 }
 
 }  // namespace ql3

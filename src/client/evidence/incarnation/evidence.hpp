@@ -3,14 +3,13 @@
 
 #include <optional>
 
-#include "client/probe.hpp"
-#include "client/worker/worker.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3 {
 
 // Nothing if the job has no tag. not_running covers the worker's whole process tree. running only
 // means that the wrapper is alive: another probe may still find that the job's own process died.
 // Never use this for a dispatch: an expired lease says nothing about an external action.
-std::optional<ProbeAnswer> incarnation_evidence(const Worker& worker);
+std::optional<Evidence> incarnation_evidence(const Worker& worker);
 
 }  // namespace ql3

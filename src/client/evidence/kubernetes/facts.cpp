@@ -11,7 +11,9 @@ Sighting to_sighting(const PodSighting& seen) {
       {"cluster", seen.cluster},   {"namespace", seen.name_space}, {"pod", seen.name},
       {"node", seen.node},         {"unique", seen.unique},        {"began", seen.began.count()},
       {"skew", seen.skew.count()}, {"seen", seen.seen.count()},    {"stopped", seen.stopped}};
+  facts["grace"] = seen.grace.count();
   if (seen.gone) facts["gone"] = seen.gone->count();
+  if (seen.node_informed) facts["node_informed"] = seen.node_informed->count();
   return {seen.uid, lenient_dump(facts)};
 }
 
@@ -31,6 +33,9 @@ std::optional<PodSighting> pod_sighting_of(const Sighting& sighting) {
     seen.skew = time("skew");
     seen.seen = time("seen");
     if (facts.contains("gone")) seen.gone = time("gone");
+    // Release 1.1.0 did not record these.
+    if (facts.contains("grace")) seen.grace = time("grace");
+    if (facts.contains("node_informed")) seen.node_informed = time("node_informed");
     return seen;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

@@ -20,6 +20,9 @@ inline constexpr Duration assumed_skew = std::chrono::seconds(5);
 // Kubernetes truncates most timestamps to this.
 inline constexpr Duration stamp_precision = std::chrono::seconds(1);
 
+// Kubernetes' default for terminationGracePeriodSeconds.
+inline constexpr Duration default_grace = std::chrono::seconds(30);
+
 // Times are by the node's clock.
 struct Container {
   std::string name;
@@ -54,6 +57,8 @@ struct Pod {
   bool not_ready = false;
   // The control plane set the phase to Failed without hearing from the node.
   bool orphaned = false;
+  // The longest grace period that its specification or a deletion has given it.
+  Duration grace = default_grace;
   UnixTime created{};                // by the API server's clock
   UnixTime scheduled{};              // by the API server's clock
   std::optional<UnixTime> accepted;  // by the node's clock
@@ -100,9 +105,15 @@ struct PodSighting {
   std::optional<UnixTime> gone;
   // All of its containers are known to have stopped.
   bool stopped = false;
+  Duration grace = default_grace;
+  // The first heartbeat of its node that was seen after `gone`, by the node's clock.
+  std::optional<UnixTime> node_informed = {};
 
   bool operator==(const PodSighting&) const = default;
 };
+
+// The place of the record that notes since when a worker that was never seen has been missing.
+inline constexpr char never_seen_uid[] = "never seen";
 
 Sighting to_sighting(const PodSighting& seen);
 std::optional<PodSighting> pod_sighting_of(const Sighting& sighting);

@@ -1,6 +1,7 @@
 #include "client/evidence/kubernetes/objects.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 #include <fmt/format.h>
 
@@ -76,6 +77,14 @@ std::string kubelet_hostname(const json& spec, const std::string& pod_name) {
   return name.substr(0, name.find_last_not_of("-.", hostname_max - 1) + 1);
 }
 
+Duration grace_at(const json& object, const char* key, Duration otherwise) {
+  // The API accepts any 64-bit number.
+  constexpr double seconds_max = 10 * 365 * 86'400;
+  const json& seconds = field_at(object, {key});
+  if (!seconds.is_number()) return otherwise;
+  return std::chrono::seconds(std::lround(std::clamp(seconds.get<double>(), 0.0, seconds_max)));
+}
+
 // A StatefulSet also sets generateName, but appends an ordinal.
 bool has_random_suffix(const json& metadata, const std::string& name) {
   constexpr std::size_t prefix_max = 58, suffix_size = 5;
@@ -125,6 +134,8 @@ Pod parse_pod(const json& object, const std::string& name_space) {
   }
   pod.labels.shrink_to_fit();
 
+  pod.grace = std::max(grace_at(spec, "terminationGracePeriodSeconds", default_grace),
+                       grace_at(metadata, "deletionGracePeriodSeconds", {}));
   pod.node = text_at(spec, {"nodeName"});
   pod.host_network = field_at(spec, {"hostNetwork"}) == true;
   pod.hostname = pod.host_network ? pod.node : kubelet_hostname(spec, pod.name);

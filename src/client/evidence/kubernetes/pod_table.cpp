@@ -31,6 +31,8 @@ void note_observation(Pod& pod, const Pod* previous, Instant now, bool following
   pod.clock_lead = std::max(newest_node_stamp(pod) - now.wall, Duration());
   if (previous == nullptr) return;
   pod.clock_lead = std::max(pod.clock_lead, previous->clock_lead);
+  // A second deletion shortens the period in the API, but the kubelet keeps the first.
+  pod.grace = std::max(pod.grace, previous->grace);
   // The final status of a pod may omit the address that it had.
   if (pod.ips.empty()) pod.ips = previous->ips;
   if (same_container_runs(pod, *previous)) {

@@ -28,7 +28,7 @@ constexpr std::chrono::seconds confirmation_age_max{5};
 // One request for a single pod costs about as much as listing this many.
 constexpr std::size_t pods_per_request = 50;
 
-// One call of WorkerProbe::check.
+// One call of EvidenceSource::gather.
 class PodCheck {
  public:
   PodCheck(Cluster& cluster, const std::vector<Scope>& scopes, bool all_workers,
@@ -53,7 +53,7 @@ class PodCheck {
     cluster.close_unused();
   }
 
-  std::vector<ProbeAnswer> run(std::span<const Worker> workers) {
+  std::vector<Evidence> run(std::span<const Worker> workers) {
     judge_all(workers);
     if (how_.confirm) {
       // A new list can reveal a vanished pod, whose node is needed next.
@@ -62,18 +62,30 @@ class PodCheck {
     } else {
       fetch_missing_facts();
     }
-    std::vector<ProbeAnswer> answers;
-    answers.reserve(workers.size());
+    std::vector<Evidence> found;
+    found.reserve(workers.size());
     for (std::size_t at = 0; at < workers.size(); ++at) {
-      const bool confirmed = !how_.confirm || unverified(workers[at], rulings_[at]).empty();
-      answers.push_back(confirmed
-                            ? std::move(rulings_[at].answer)
-                            : no_answer("Kubernetes: the end of the pod could not be confirmed"));
+      found.push_back(evidence_of(workers[at], rulings_[at]));
     }
-    return answers;
+    return found;
   }
 
  private:
+  Evidence evidence_of(const Worker& worker, PodRuling& ruling) {
+    if (how_.confirm && !unverified(worker, ruling).empty()) {
+      return {Sign::none, no_answer("Kubernetes: the end of the pod could not be confirmed")};
+    }
+    // The kubelet reports a container as running while ql3 run has frozen the worker in it.
+    if (ruling.sign == Sign::pod_running && worker.lease_overdue()) {
+      return {Sign::maybe_frozen,
+              no_answer(
+                  fmt::format("{}, but its ql3 run is not renewing its lease and may have "
+                              "frozen the worker; expiry needs a running ql3 run of the same role",
+                              ruling.answer.reason))};
+    }
+    return {ruling.sign, std::move(ruling.answer)};
+  }
+
   Clock::Time boot_time(UnixTime database_time) const {
     // Times from a job's row can lie outside the range of Clock::Time.
     constexpr Duration century = std::chrono::years(100);
@@ -221,7 +233,7 @@ class PodCheck {
   std::vector<PodRuling> rulings_;
 };
 
-class PodWorkerProbe final : public WorkerProbe {
+class PodWorkerProbe final : public EvidenceSource {
  public:
   PodWorkerProbe(std::shared_ptr<Cluster> cluster, std::vector<Scope> scopes, bool all_workers)
       : cluster_(std::move(cluster)), scopes_(std::move(scopes)), all_workers_(all_workers) {}
@@ -235,7 +247,7 @@ class PodWorkerProbe final : public WorkerProbe {
     return text;
   }
 
-  std::vector<ProbeAnswer> check(std::span<const Worker> workers, const WorkerCheck& how) override {
+  std::vector<Evidence> gather(std::span<const Worker> workers, const WorkerCheck& how) override {
     return PodCheck(*cluster_, scopes_, all_workers_, how, created_).run(workers);
   }
 
@@ -268,8 +280,8 @@ std::shared_ptr<Cluster> open_cluster(Access access, std::function<void(const st
   return std::make_shared<Cluster>(std::move(access), std::move(warn));
 }
 
-std::shared_ptr<WorkerProbe> make_probe(std::shared_ptr<Cluster> cluster, std::vector<Scope> scopes,
-                                        bool all_workers) {
+std::shared_ptr<EvidenceSource> make_probe(std::shared_ptr<Cluster> cluster,
+                                           std::vector<Scope> scopes, bool all_workers) {
   std::set<std::string> names;
   for (Scope& scope : scopes) {
     if (scope.name_space.empty()) scope.name_space = own_namespace();

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/evidence/kubernetes/api.hpp"
-#include "client/worker/worker_probe.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3::kube {
 
@@ -28,7 +28,7 @@ std::shared_ptr<Cluster> open_cluster(Access access, std::function<void(const st
 
 // With `all_workers`, the operator asserts that every worker is a pod of these namespaces. Throws
 // std::invalid_argument for an invalid scope.
-std::shared_ptr<WorkerProbe> make_probe(std::shared_ptr<Cluster> cluster, std::vector<Scope> scopes,
-                                        bool all_workers);
+std::shared_ptr<EvidenceSource> make_probe(std::shared_ptr<Cluster> cluster,
+                                           std::vector<Scope> scopes, bool all_workers);
 
 }  // namespace ql3::kube

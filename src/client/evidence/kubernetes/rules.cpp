@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
+#include "client/evidence/kubernetes/death_record.hpp"
 #include "client/evidence/kubernetes/matching.hpp"
 #include "client/evidence/kubernetes/status_rules.hpp"
 #include "client/worker/answers.hpp"
@@ -21,8 +21,6 @@ constexpr std::chrono::milliseconds skew_noise{250};
 constexpr std::chrono::seconds sighting_refresh_min{10};
 // A vanished pod whose node cannot be checked casts doubt on its successors' jobs for this long.
 constexpr std::chrono::hours predecessor_doubt_max{1};
-// The place of the record that notes since when a worker that was never seen has been missing.
-constexpr char never_seen_uid[] = "never seen";
 
 // The rules for one worker.
 class PodCase {
@@ -99,22 +97,25 @@ class PodCase {
     return worker_.started_at && *worker_.started_at <= until;
   }
 
+  PodSighting first_sighting(const Pod& pod, Match match, UnixTime present) const {
+    return {.cluster = cluster_.cluster,
+            .name_space = pod.name_space,
+            .name = pod.name,
+            .uid = pod.uid,
+            .node = pod.node,
+            .unique = match == Match::unique,
+            .began = pod_began(pod),
+            .seen = present,
+            .gone = {},
+            .grace = pod.grace};
+  }
+
   PodSighting describe(const Pod& pod, Match match, const NamespaceFacts& space) const {
     const UnixTime present = cluster_.database_time(pod.removed ? pod.last_present : space.current);
     const PodSighting* const known = sighting_of(pod.uid);
-    PodSighting seen = known != nullptr ? *known
-                                        : PodSighting{cluster_.cluster,
-                                                      pod.name_space,
-                                                      pod.name,
-                                                      pod.uid,
-                                                      pod.node,
-                                                      match == Match::unique,
-                                                      pod_began(pod),
-                                                      {},
-                                                      present,
-                                                      {},
-                                                      false};
+    PodSighting seen = known != nullptr ? *known : first_sighting(pod, match, present);
     seen.node = pod.node;
+    seen.grace = std::max(seen.grace, pod.grace);
     const Duration skew = pod.clock_lead + cluster_.ahead;
     if (skew > seen.skew + skew_noise) seen.skew = skew;
     if (seen.stopped) return seen;
@@ -234,7 +235,7 @@ class PodCase {
           node.state == Node::State::deleted || node.state == Node::State::forbidden;
       if (uncheckable && worker_.started_at > gone + predecessor_doubt_max)
         return {Is::unrelated, {}};
-      finding = judge_vanished(node, seen.node, gone, cluster_.database_time(node.read), seen.skew);
+      finding = judge_vanished(node, seen, cluster_.database_time(node.read), seen.skew);
       if (finding.is != Is::ended) return finding;
       seen.stopped = true;
     }
@@ -268,10 +269,13 @@ class PodCase {
       seen.gone = std::max(seen.gone.value_or(UnixTime()), cluster_.database_time(space.current));
     }
     const PodSighting* const known = sighting_of(never_seen_uid);
-    if (known != nullptr && known->gone > worker_.started_at) seen.gone = known->gone;
-    const UnixTime gone = seen.gone.value_or(UnixTime());
-    const Node all = node_read_after({}, gone);
-    add(judge_vanished(all, {}, gone, cluster_.database_time(all.read), cluster_.ahead), seen);
+    if (known != nullptr && known->gone > worker_.started_at) {
+      seen.gone = known->gone;
+      seen.node_informed = known->node_informed;
+    }
+    const Node all = node_read_after({}, seen.gone.value_or(UnixTime()));
+    Finding finding = judge_vanished(all, seen, cluster_.database_time(all.read), cluster_.ahead);
+    add(std::move(finding), seen);
   }
 
   bool listed_after(const NamespaceFacts& space, UnixTime time) {
@@ -301,7 +305,10 @@ class PodCase {
   ProbeAnswer conclude() {
     const Candidate* const ended = first_candidate(Is::ended);
     if (const Candidate* const alive = first_candidate(Is::alive)) {
-      if (ended == nullptr) return {Verdict::running, Why::none, reason_of(*alive), {}};
+      if (ended == nullptr) {
+        ruling_.sign = Sign::pod_running;
+        return {Verdict::running, Why::none, reason_of(*alive), {}};
+      }
       return unverifiable_worker(fmt::format(
           "{} matches a pod that runs and one that ended: record pod_uid, or start the worker with "
           "ql3 run",
@@ -342,25 +349,13 @@ class PodCase {
   }
 
   ProbeAnswer dead(const Candidate& ended) {
+    ruling_.sign = Sign::container_exit;
     for (const Candidate& candidate : candidates_) {
       ruling_.ended.emplace(candidate.pod.name_space, candidate.pod.name);
+      if (!candidate.finding.observed) ruling_.sign = Sign::pod_gone;
     }
-    nlohmann::json evidence = {
-        {"namespace", ended.pod.name_space}, {"pod", worker_.pod}, {"seen", ended.finding.text}};
-    if (ended.pod.uid != never_seen_uid) {
-      evidence["pod_uid"] = ended.pod.uid;
-      evidence["node"] = ended.pod.node;
-    }
-    for (const NamespaceFacts& space : namespaces_) {
-      for (const PodPtr& pod : space.pods) {
-        if (pod->uid != ended.pod.uid) continue;
-        evidence["phase"] = pod->phase;
-        for (const Container& container : pod->containers) {
-          evidence["containers"][container.name] = container.summary;
-        }
-      }
-    }
-    return {Verdict::not_running, Why::none, reason_of(ended), lenient_dump(evidence)};
+    return {Verdict::not_running, Why::none, reason_of(ended),
+            describe_death(worker_, ended.pod, ended.finding.text, namespaces_)};
   }
 
   const Worker& worker_;

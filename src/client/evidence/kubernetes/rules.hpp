@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/evidence/kubernetes/facts.hpp"
-#include "client/probe.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3::kube {
 
@@ -48,6 +48,7 @@ struct NamespaceFacts {
 };
 
 struct PodRuling {
+  Sign sign = Sign::none;
   ProbeAnswer answer;
   // New or changed sightings, which the caller must record.
   std::vector<PodSighting> record;

@@ -17,8 +17,10 @@ constexpr std::chrono::seconds node_monitor_delay{60};
 
 Finding container_exit(const Container& container) {
   const std::string& reason = container.exit_reason;
-  return {Is::ended, fmt::format("has ended: container {} exited{}", container.name,
-                                 reason.empty() ? "" : fmt::format(" ({})", reason))};
+  return {Is::ended,
+          fmt::format("has ended: container {} exited{}", container.name,
+                      reason.empty() ? "" : fmt::format(" ({})", reason)),
+          true};
 }
 
 Finding judge_running_container(const Container& container, const JobTiming& job) {
@@ -97,7 +99,7 @@ Finding judge_status(const Pod& pod, const std::string& container, const JobTimi
   if (pod_stopped(pod)) {
     const auto exit = last_exit(pod);
     if (exit && job.exited_earlier(*exit)) return {Is::unrelated, {}};
-    return {Is::ended, fmt::format("ended in phase {}", pod.phase)};
+    return {Is::ended, fmt::format("ended in phase {}", pod.phase), true};
   }
   const bool named = std::any_of(pod.containers.begin(), pod.containers.end(),
                                  [&](const Container& one) { return one.name == container; });
@@ -122,8 +124,9 @@ Finding judge_status(const Pod& pod, const std::string& container, const JobTimi
   return {Is::unrelated, {}};
 }
 
-Finding judge_vanished(const Node& node, const std::string& name, UnixTime gone, UnixTime read_at,
-                       Duration skew) {
+Finding judge_vanished(const Node& node, PodSighting& pod, UnixTime read_at, Duration skew) {
+  const UnixTime gone = pod.gone.value_or(pod.seen);
+  const std::string& name = pod.node;
   const std::string which = name.empty() ? "a node" : fmt::format("node {}", name);
   const auto doubt = [&](Is is, const char* rest) {
     return Finding{is, fmt::format("is gone but may still run, because {} {}", which, rest)};
@@ -146,10 +149,28 @@ Finding judge_vanished(const Node& node, const std::string& name, UnixTime gone,
   }
   // The Ready condition outlasts a network partition, so the node must have reported since.
   const UnixTime informed = std::max(gone + skew, node.ready_since) + assumed_skew;
+  const UnixTime monitored = std::max(gone + node_monitor_delay, informed);
   const bool silent = node.lease_forbidden
-                          ? read_at < std::max(gone + node_monitor_delay, informed)
+                          ? read_at < monitored
                           : node.renewed && std::min(*node.renewed, read_at + skew) <= informed;
   if (silent) return doubt(Is::unclear, "has not reported since: waiting for its heartbeat");
+
+  // A forced deletion removes the pod from the API at once, but not from its node. The kubelet
+  // completes a termination that had begun (kubernetes/kubernetes#83916), and some releases grant
+  // the period in the specification to any pod (#120449). A kubelet that was cut off starts that
+  // period when it returns, so it is counted from the first heartbeat.
+  bool in_grace = !name.empty() && read_at < gone + pod.grace;
+  if (node.lease_forbidden) {
+    in_grace = read_at < monitored + pod.grace;
+  } else if (node.renewed) {
+    if (pod.node_informed <= informed) pod.node_informed = node.renewed;
+    in_grace = in_grace || *node.renewed < pod.node_informed.value_or(*node.renewed) + pod.grace;
+  }
+  if (in_grace) {
+    return {Is::unclear,
+            fmt::format("is gone but may still run, because its grace period of {} s has not ended",
+                        pod.grace / std::chrono::seconds(1))};
+  }
   return {Is::ended, fmt::format("is gone, and {} is ready", name.empty() ? "every node" : which)};
 }
 

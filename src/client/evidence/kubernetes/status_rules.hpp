@@ -19,6 +19,8 @@ struct Finding {
   Is is;
   // Continues "pod NAME ".
   std::string text;
+  // The kubelet reported this end, as opposed to its being inferred.
+  bool observed = false;
 };
 
 // When a worker was alive, and how far a pod's timestamps can be trusted in comparison.
@@ -48,9 +50,9 @@ std::optional<UnixTime> last_exit(const Pod& pod);
 // If the pod has no container named `container`, any of its containers may be the worker.
 Finding judge_status(const Pod& pod, const std::string& container, const JobTiming& job);
 
-// Whether a pod that was missing at `gone`, without a final status, has been stopped by its node.
-// `read_at` is when the node was read, by the same clock. An empty `name` stands for all nodes.
-Finding judge_vanished(const Node& node, const std::string& name, UnixTime gone, UnixTime read_at,
-                       Duration skew);
+// Whether a pod that was missing at `pod.gone`, without a final status, has been stopped by its
+// node. `read_at` is when the node was read, by the same clock. If the pod's node is not known,
+// `node` stands for all nodes. Sets `pod.node_informed`.
+Finding judge_vanished(const Node& node, PodSighting& pod, UnixTime read_at, Duration skew);
 
 }  // namespace ql3::kube

@@ -34,7 +34,7 @@ struct LiveProcess {
   Uptime started{};      // rounded down to a clock tick
   // A wall-clock time at which the kernel recorded that the process existed.
   std::optional<UnixTime> existed_at;
-  bool suspended = false;  // by a stop signal
+  bool suspended = false;  // by a stop signal or a cgroup freezer
   bool kernel_thread = false;
   // Whether the process has the worker's PID in a namespace below the supervisor's.
   bool in_container = false;

@@ -4,16 +4,17 @@
 #include <chrono>
 #include <map>
 #include <mutex>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "client/base/text.hpp"
 #include "client/evidence/process/exit_watch.hpp"
 #include "client/evidence/process/procfs.hpp"
 #include "client/evidence/process/rules.hpp"
+#include "client/worker/answers.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3 {
@@ -37,7 +38,24 @@ std::vector<ProcessSighting> process_sightings(WorkerMemory& memory, const std::
   return result;
 }
 
-class ProcessWorkerProbe final : public WorkerProbe {
+std::string unseen_key(const Worker& worker) {
+  return fmt::format("unseen:{}:{}", worker.pid, clean_text(worker.incarnation, 100));
+}
+
+// With a supervisor on each host, the others see only the lease, and would report the job of a dead
+// child as alive. They take the word of the supervisor that looked for its process.
+Evidence out_of_scope_evidence(const Worker& worker, ProbeAnswer answer, WorkerMemory& memory) {
+  if (worker.pid <= 0 || worker.incarnation_state != "running" ||
+      memory.sightings(unseen_key(worker)).empty()) {
+    return {Sign::none, std::move(answer)};
+  }
+  return {
+      Sign::process_unseen,
+      worker_out_of_reach(worker.host, fmt::format("the supervisor on {} did not find process {}",
+                                                   worker.host, worker.pid))};
+}
+
+class ProcessWorkerProbe final : public EvidenceSource {
  public:
   explicit ProcessWorkerProbe(bool same_container) : same_container_(same_container) {}
 
@@ -51,25 +69,25 @@ class ProcessWorkerProbe final : public WorkerProbe {
     return exits_.subscribe(std::move(wake));
   }
 
-  std::vector<ProbeAnswer> check(std::span<const Worker> workers, const WorkerCheck& how) override {
+  std::vector<Evidence> gather(std::span<const Worker> workers, const WorkerCheck& how) override {
     const std::string host_name = read_host_name();
     Round round{how, host_facts(host_name, how), false, nullptr, {}};
     // Tells other supervisors, present and future, that this place uses the host name.
     if (place_.whole_host() || same_container_) {
       how.memory.record(host_key(round), to_sighting({round.host.here}));
     }
-    std::vector<ProbeAnswer> answers;
-    answers.reserve(workers.size());
+    std::vector<Evidence> found;
+    found.reserve(workers.size());
     for (const Worker& worker : workers) {
       if (auto answer = process_out_of_scope(worker, round.host)) {
-        answers.push_back(std::move(*answer));
+        found.push_back(out_of_scope_evidence(worker, std::move(*answer), how.memory));
         continue;
       }
-      ProbeAnswer& answer = answers.emplace_back(check_one(worker, round));
+      ProbeAnswer& answer = found.emplace_back(check_one(worker, round)).answer;
       // Owner names begin with the host name in its original spelling.
       if (!answer.host.empty()) answer.host = host_name;
     }
-    return answers;
+    return found;
   }
 
  private:
@@ -78,7 +96,7 @@ class ProcessWorkerProbe final : public WorkerProbe {
     bool containers_searched = false;
   };
 
-  // What one call of check() has read so far.
+  // What one call of gather() has read so far.
   struct Round {
     const WorkerCheck& how;
     HostFacts host;
@@ -109,7 +127,7 @@ class ProcessWorkerProbe final : public WorkerProbe {
     return host;
   }
 
-  ProbeAnswer check_one(const Worker& worker, Round& round) {
+  Evidence check_one(const Worker& worker, Round& round) {
     WorkerMemory& memory = round.how.memory;
     const std::string key =
         fmt::format("process:{}:{}", short_host(round.host.here.host), worker.pid);
@@ -123,14 +141,16 @@ class ProcessWorkerProbe final : public WorkerProbe {
     }
     ProcessRuling ruling = judge_process(worker, round.host, lookup.facts);
     // A known, running process is the common case, and needs none of the more expensive facts.
-    if (ruling.answer.verdict != Verdict::running || !ruling.record.empty()) {
+    if (ruling.answer.verdict != Verdict::running || !ruling.record.empty() ||
+        worker.lease_overdue()) {
       if (!std::exchange(lookup.containers_searched, true)) {
         add_container_processes(worker, round, lookup.facts);
       }
       if (!std::exchange(round.namesakes_read, true)) read_namesakes(round);
-      if (wrapper_may_run(worker) && ruling.candidates.empty() &&
-          ruling.answer.verdict == Verdict::unknown) {
-        round.host.wrapper_tags = wrapper_tags();
+      if (worker.lease_overdue()) {
+        for (LiveProcess& process : lookup.facts.processes) {
+          process.suspended = process.suspended || is_frozen_by_cgroup(process.pid);
+        }
       }
       ruling = judge_process(worker, round.host, lookup.facts);
     }
@@ -138,8 +158,13 @@ class ProcessWorkerProbe final : public WorkerProbe {
       memory.record(key, to_sighting(seen));
       lookup.facts.sightings.insert(lookup.facts.sightings.begin(), seen);
     }
+    const auto supervised = [](const Namesake& other) { return other.supervised; };
+    if (ruling.sign == Sign::process_unseen &&
+        std::ranges::none_of(round.host.namesakes, supervised)) {
+      memory.record(unseen_key(worker), {place_.id(), "{}"});
+    }
     for (const LiveProcess& process : ruling.candidates) exits_.watch(process.pid);
-    return std::move(ruling.answer);
+    return {ruling.sign, std::move(ruling.answer)};
   }
 
   static void add_process(std::int64_t pid, bool in_container, PidFacts& facts) {
@@ -179,16 +204,6 @@ class ProcessWorkerProbe final : public WorkerProbe {
     return containers_;
   }
 
-  // A tag never moves to another host, so an older scan is good evidence under a claim, too.
-  std::set<std::string> wrapper_tags() {
-    const std::lock_guard lock(mutex_);
-    if (BootClock::now() - tags_scanned_ > proc_scan_age_max) {
-      tags_ = read_wrapper_tags();
-      tags_scanned_ = BootClock::now();
-    }
-    return tags_;
-  }
-
   void read_namesakes(Round& round) const {
     for (const ProcessSighting& seen : process_sightings(round.how.memory, host_key(round))) {
       const std::string id = seen.place.id();
@@ -203,14 +218,12 @@ class ProcessWorkerProbe final : public WorkerProbe {
   WallClocks clocks_;
   std::shared_ptr<const ContainerPids> containers_;
   Clock::Time scanned_;
-  std::set<std::string> tags_;
-  Clock::Time tags_scanned_;
   ExitWatch exits_;
 };
 
 }  // namespace
 
-std::shared_ptr<WorkerProbe> make_process_probe(bool same_container) {
+std::shared_ptr<EvidenceSource> make_process_probe(bool same_container) {
   return std::make_shared<ProcessWorkerProbe>(same_container);
 }
 

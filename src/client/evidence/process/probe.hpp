@@ -3,10 +3,10 @@
 
 #include <memory>
 
-#include "client/worker/worker_probe.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3 {
 
-std::shared_ptr<WorkerProbe> make_process_probe(bool same_container);
+std::shared_ptr<EvidenceSource> make_process_probe(bool same_container);
 
 }  // namespace ql3

@@ -1,5 +1,6 @@
 #include "client/evidence/process/procfs.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <csignal>
@@ -127,6 +128,22 @@ ProcessLookup read_process(std::int64_t pid) {
   return {process, false};
 }
 
+bool is_frozen_by_cgroup(std::int64_t pid) {
+  std::istringstream lines(read_proc_file(fmt::format("/proc/{}/cgroup", pid)).text);
+  for (std::string line; std::getline(lines, line);) {
+    const std::string path = line.substr(std::min(line.find('/'), line.size()));
+    if (line.starts_with("0::/")) {
+      const ProcFile events = read_proc_file(fmt::format("/sys/fs/cgroup{}/cgroup.events", path));
+      if (events.text.find("frozen 1") != std::string::npos) return true;
+    } else if (line.ends_with(":freezer:" + path)) {
+      const ProcFile state =
+          read_proc_file(fmt::format("/sys/fs/cgroup/freezer{}/freezer.state", path));
+      if (state.text == "FROZEN\n") return true;
+    }
+  }
+  return false;
+}
+
 std::string read_pid_namespace(std::int64_t pid) {
   return namespace_number(read_proc_link(fmt::format("/proc/{}/ns/pid", pid)));
 }
@@ -148,19 +165,6 @@ ContainerPids read_container_pids(const ContainerPids& previous) {
   }
   if (error) result.complete = false;
   return result;
-}
-
-std::set<std::string> read_wrapper_tags() {
-  constexpr std::string_view variable = "PGAPPNAME=";
-  std::set<std::string> tags;
-  std::error_code ignored;
-  for (const std::string& name : list_proc_pids(ignored)) {
-    std::istringstream environment(read_proc_file(fmt::format("/proc/{}/environ", name)).text);
-    for (std::string entry; std::getline(environment, entry, '\0');) {
-      if (entry.starts_with(variable)) tags.insert(entry.substr(variable.size()));
-    }
-  }
-  return tags;
 }
 
 }  // namespace ql3

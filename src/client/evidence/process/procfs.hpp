@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -26,6 +25,10 @@ struct ProcessLookup {
 
 ProcessLookup read_process(std::int64_t pid);
 
+// Whether a cgroup freezer holds the process, as after `docker pause`. Its state does not show
+// that.
+bool is_frozen_by_cgroup(std::int64_t pid);
+
 // Empty without the privilege to inspect the process.
 std::string read_pid_namespace(std::int64_t pid);
 
@@ -43,8 +46,5 @@ struct ContainerPids {
 
 // Lists /proc on every call, but reads the status only of processes that are not in `previous`.
 ContainerPids read_container_pids(const ContainerPids& previous);
-
-// The tags that `ql3 run` has put into the environment of the processes that this one may inspect.
-std::set<std::string> read_wrapper_tags();
 
 }  // namespace ql3

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -19,6 +20,9 @@ constexpr char process_identity_advice[] =
 // A PID is practically never reused this quickly within one namespace. An imprecise `started_at`
 // is the more likely explanation.
 constexpr std::chrono::seconds pid_reuse_min{2};
+
+// PID_MAX_LIMIT of Linux. The host's own pid_max would not do: it can be lowered at any time.
+constexpr std::int64_t pid_limit = 4'194'304;
 
 // Whether the worker's stated identity places it in a namespace that is visible from here.
 bool states_visible_namespace(const Worker& worker, const ProcessPlace& here) {
@@ -49,7 +53,9 @@ class ProcessCase {
       if (may_be_worker(process)) ruling.candidates.push_back(process);
     }
     if (ruling.candidates.empty()) {
-      ruling.answer = without_candidate();
+      Evidence absence = without_candidate();
+      ruling.sign = absence.sign;
+      ruling.answer = std::move(absence.answer);
       return ruling;
     }
     bool shared = ruling.candidates.size() > 1;
@@ -67,10 +73,13 @@ class ProcessCase {
                                           worker_.pid, process_identity_advice));
     } else if (may_belong_to_predecessor(ruling.candidates.front())) {
       ruling.answer = doubtful_age();
-    } else if (ruling.candidates.front().suspended && worker_.incarnation_state == "expired") {
-      // `ql3 run` never resumes a worker whose lease has expired, so this is no sign of life.
-      ruling.answer = no_answer(fmt::format("process {} is frozen by ql3 run", worker_.pid));
+    } else if (ruling.candidates.front().suspended && worker_.lease_overdue()) {
+      // Without an overdue lease, a stopped process is only a hung worker, and may continue.
+      ruling.sign = Sign::maybe_frozen;
+      ruling.answer = no_answer(fmt::format(
+          "process {} is frozen, and its ql3 run is not renewing its lease", worker_.pid));
     } else {
+      ruling.sign = Sign::process_running;
       ruling.answer = {Verdict::running,
                        Why::none,
                        fmt::format("process {} runs on {}", worker_.pid, here_.host),
@@ -208,26 +217,41 @@ class ProcessCase {
         worker_.pid));
   }
 
-  ProbeAnswer without_candidate() const {
+  Evidence without_candidate() const {
     if (pid_.hidden != PidFacts::Hidden::nothing) {
       const std::string what = pid_.hidden == PidFacts::Hidden::this_pid
                                    ? fmt::format("process {}", worker_.pid)
                                    : "all processes";
-      return no_answer(fmt::format("no permission to see {}: mount /proc without hidepid", what));
+      return {Sign::none,
+              no_answer(fmt::format("no permission to see {}: mount /proc without hidepid", what))};
     }
     for (const LiveProcess& process : pid_.processes) {
-      if (age_is_doubtful(process)) return doubtful_age();
+      if (age_is_doubtful(process)) return {Sign::none, doubtful_age()};
     }
-    if (stated_) return dead();
+    if (stated_) return {Sign::process_exit, dead()};
+    if (std::optional<ProbeAnswer> doubt = doubt_about_absence()) {
+      // A twin container's worker that is placed elsewhere is expected to be missing here.
+      const bool placed_elsewhere = states_other_place() || (seen_anywhere() && !seen_here());
+      const bool unseen = worker_.incarnation_state == "running" && !placed_elsewhere;
+      return {unseen ? Sign::process_unseen : Sign::none, std::move(*doubt)};
+    }
+    return {seen_here() ? Sign::process_exit : Sign::process_missing, dead()};
+  }
+
+  // Why the absence of the process from this place does not prove its death.
+  std::optional<ProbeAnswer> doubt_about_absence() const {
     if (may_run_elsewhere()) {
       return unverifiable_worker(
           fmt::format("another host or container named {} may still be running: {}", worker_.host,
                       process_identity_advice));
     }
-    if (wrapper_may_run(worker_) && !seen_anywhere() &&
-        !host_.wrapper_tags.contains(worker_.incarnation)) {
+    // A wrapper that has not ended is a hint that the name does not mean what it seems to.
+    const bool wrapper_may_run =
+        worker_.incarnation_state == "running" || worker_.incarnation_state == "lapsed";
+    if (wrapper_may_run && !seen_anywhere()) {
       return no_answer(fmt::format(
-          "process {} was never seen here, and its ql3 run may be on another host named {}",
+          "process {} was never seen on {}, but its ql3 run has not ended: the process died early, "
+          "runs on another host of that name, or the number is not a PID",
           worker_.pid, worker_.host));
     }
     if (needs_sighting() && !seen_anywhere()) {
@@ -240,7 +264,7 @@ class ProcessCase {
           "the job is older than this container, and no supervisor is known from an earlier one: "
           "use ql3 requeue if that container is gone");
     }
-    return dead();
+    return std::nullopt;
   }
 
   ProbeAnswer dead() const {
@@ -278,6 +302,14 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
     if (!local) answer.host = worker.host;
     return answer;
   }
+  // Clients are also named HOST:UNIX_TIME or HOST:RANDOM.
+  if (worker.pid > pid_limit) {
+    ProbeAnswer answer = unverifiable_worker(
+        fmt::format("{} is too large for a PID: name the worker HOST:PID, or start it with ql3 run",
+                    worker.pid));
+    if (!local) answer.host = worker.host;
+    return answer;
+  }
   if (!local) {
     return worker_out_of_reach(
         worker.host,
@@ -305,14 +337,6 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
 
 ProcessRuling judge_process(const Worker& worker, const HostFacts& host, const PidFacts& pid) {
   return ProcessCase(worker, host, pid).decide();
-}
-
-bool wrapper_may_run(const Worker& worker) {
-  return worker.incarnation_state == "running" || worker.incarnation_state == "lapsed";
-}
-
-bool is_exit_of_identified_process(const ProbeAnswer& answer) {
-  return nlohmann::json::parse(answer.evidence, nullptr, false).contains("boot_id");
 }
 
 }  // namespace ql3

@@ -2,13 +2,12 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "client/probe.hpp"
 #include "client/evidence/process/facts.hpp"
 #include "client/evidence/process/wall_clocks.hpp"
+#include "client/worker/evidence.hpp"
 
 namespace ql3 {
 
@@ -26,8 +25,6 @@ struct HostFacts {
   Uptime uptime{};
   WallClocks clocks;
   std::vector<Namesake> namesakes;
-  // The tags of `ql3 run` that visible processes carry. Needed only if wrapper_may_run().
-  std::set<std::string> wrapper_tags;
 };
 
 struct PidFacts {
@@ -39,6 +36,7 @@ struct PidFacts {
 };
 
 struct ProcessRuling {
+  Sign sign = Sign::none;
   ProbeAnswer answer;
   // The processes that may be the worker.
   std::vector<LiveProcess> candidates;
@@ -50,12 +48,5 @@ struct ProcessRuling {
 std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const HostFacts& host);
 
 ProcessRuling judge_process(const Worker& worker, const HostFacts& host, const PidFacts& pid);
-
-// Whether the worker was started by a `ql3 run` that has not been released.
-bool wrapper_may_run(const Worker& worker);
-
-// Whether a not_running answer concerns a process that was seen alive or that stated its
-// namespace, as opposed to one that was matched by host name alone.
-bool is_exit_of_identified_process(const ProbeAnswer& answer);
 
 }  // namespace ql3

@@ -1,0 +1,50 @@
+// What one source of evidence reports about a worker. evidence/precedence.hpp ranks the signs.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "client/worker/worker_probe.hpp"
+
+namespace ql3 {
+
+enum class Sign {
+  none,
+  // From the records of `ql3 run`.
+  wrapper_exit,
+  lease_held,
+  lease_expired,
+  // From `process:`.
+  process_running,
+  process_exit,
+  process_missing,
+  process_unseen,
+  // From `kubernetes:`.
+  pod_running,
+  container_exit,
+  pod_gone,
+  // From either probe, once the wrapper's lease has lapsed.
+  maybe_frozen,
+};
+
+struct Evidence {
+  Sign sign = Sign::none;
+  // The answer if this evidence prevails.
+  ProbeAnswer answer;
+};
+
+// The part of a WorkerProbe that consults one outside system. Its methods have the same contracts.
+class EvidenceSource {
+ public:
+  virtual ~EvidenceSource() = default;
+
+  virtual std::string identity() const = 0;
+  virtual std::vector<Evidence> gather(std::span<const Worker> workers, const WorkerCheck& how) = 0;
+  virtual std::string place() const { return {}; }
+  virtual std::shared_ptr<void> subscribe(std::function<void()> wake) = 0;
+};
+
+}  // namespace ql3
