@@ -149,6 +149,10 @@ class QL3_API RecoverySupervisor {
   // The kinds it claims.
   const std::vector<std::string>& kinds() const noexcept { return options_.kinds; }
 
+  // Claims these kinds from the next pass on. Throws as the constructor does, also if there is
+  // none.
+  void set_kinds(std::vector<std::string> kinds);
+
   // Probes that were given up and still run.
   std::size_t abandoned_probes() const;
 

@@ -100,7 +100,9 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                 stores.surveys != nullptr ? *stores.surveys : surveys_,
                 stores.claims != nullptr ? *stores.claims : claims_,
                 std::bind_front(&Presence::may_run, &presence_), listener(number)),
-      has_unlisted_jobs_(stores.has_unlisted_jobs) {
+      has_unlisted_jobs_(stores.has_unlisted_jobs),
+      detached_(std::bind_front(&PgSurveyStore::attached_kinds, &surveys_), stores.is_detached,
+                listener(number)) {
   if (stores.claims == nullptr) {
     surveyor_.share_conclusions(std::bind_front(&PgSurveyStore::conclude_page, &surveys_));
   }
@@ -125,6 +127,7 @@ void Cell::assemble(const std::vector<std::string>& kinds) {
   }
   supervisor_.emplace(supervisor_options(options_, pulse_),
                       Stores{surveyor_, renewal_, candidates_}, registry, listener(number_));
+  kinds_ = supervisor_->kinds();
 }
 
 ConnectionOptions Cell::connection(const std::string& dsn) const {
@@ -189,25 +192,53 @@ bool Cell::begin(const Shutdown& shutdown, const CellEvents& events) {
   }
 }
 
+bool Cell::follow_attachments(bool rejected) {
+  // A run that ends by itself must report on every kind that it was given.
+  if (!is_for_good() || !detached_.refresh(kinds_, rejected)) return false;
+  surveyor_.suspend(detached_.kinds());
+  std::vector<std::string> attached = kinds_;
+  std::erase_if(attached,
+                [&](const std::string& kind) { return detached_.kinds().contains(kind); });
+  if (!attached.empty()) supervisor_->set_kinds(std::move(attached));
+  return true;
+}
+
+void Cell::report_pass(PassReport& report, int pass, const CellEvents& events) {
+  if (report.remaining == 0 && has_unlisted_jobs_ && has_unlisted_jobs_()) {
+    report.safe = false;
+    report.remaining = 1;
+  }
+  if (!detached_.kinds().empty()) report.safe = false;
+  events.passed(number_, pass, report);
+}
+
 int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
   if (!begin(shutdown, events)) return is_for_good() ? done : not_converged;
   std::optional<int> code;
   for (int pass = 0;;) {
-    surveyor_.survey(shutdown.drain);
-    supervisor_->run_passes(shutdown, [&](PassReport report) {
-      if (report.remaining == 0 && has_unlisted_jobs_ && has_unlisted_jobs_()) {
-        report.safe = false;
-        report.remaining = 1;
-      }
-      events.passed(number_, ++pass, report);
-      if (report.error) warn_of_store_error(number_, *report.error);
+    std::optional<StoreError> error;
+    const auto passed = [&](PassReport report) {
+      report_pass(report, ++pass, events);
+      error = report.error;
       if (options_.once || options_.dry_run ||
           (options_.until_converged && (report.safe || pass >= options_.max_passes))) {
         code = ended(report);
       }
       if (!code && report.discovered > 0) surveyor_.survey(shutdown.drain);
-      return !code;
-    });
+      return !code && !error;
+    };
+    follow_attachments(false);
+    if (detached_.kinds().size() < kinds_.size()) {
+      surveyor_.survey(shutdown.drain);
+      supervisor_->run_passes(shutdown, passed);
+    } else {
+      PassReport idle;
+      idle.failed = 1;
+      idle.error.emplace(StoreCode::unknown_kind, "every supervised kind is detached");
+      report_pass(idle, ++pass, events);
+    }
+    if (error && error->code() == StoreCode::unknown_kind && follow_attachments(true)) continue;
+    if (error) warn_of_store_error(number_, *error);
     if (code) return *code;
     const Clock::Time next = boot_clock().now() + surveyor_.poll_pause();
     pulse_.beat(next);

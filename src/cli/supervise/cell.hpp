@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/evidence/loss_timer.hpp"
+#include "cli/supervise/detached_kinds.hpp"
 #include "cli/supervise/options.hpp"
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/service_manager.hpp"
@@ -37,6 +38,8 @@ struct CellStores {
   Presence::Exchange presence;
   // Whether jobs are running that the control database does not list.
   std::function<bool()> has_unlisted_jobs;
+  // Whether a kind is detached from the queue's database at present. It must not block.
+  std::function<bool(const std::string& kind)> is_detached = {};
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -62,6 +65,9 @@ class Cell {
   bool is_for_good() const;
   // False when a stop came before it could begin.
   bool begin(const Shutdown& shutdown, const CellEvents& events);
+  // Returns whether a kind was detached or attached again.
+  bool follow_attachments(bool rejected);
+  void report_pass(PassReport& report, int pass, const CellEvents& events);
   int ended(const PassReport& report) const;
 
   const int number_;
@@ -77,6 +83,8 @@ class Cell {
   std::vector<Presence::Duty> duties_;
   Surveyor surveyor_;
   const std::function<bool()> has_unlisted_jobs_;
+  std::vector<std::string> kinds_;
+  DetachedKinds detached_;
   std::map<std::string, std::shared_ptr<LossTimer>> loss_timers_;
   // Absent until the database has named its presets, if no option names a kind.
   std::optional<RecoverySupervisor> supervisor_;

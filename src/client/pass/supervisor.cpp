@@ -91,6 +91,13 @@ RecoverySupervisor::RecoverySupervisor(SupervisorOptions options, Stores stores,
   if (options_.at_most) quota_ = std::make_shared<Quota>(*options_.at_most);
 }
 
+void RecoverySupervisor::set_kinds(std::vector<std::string> kinds) {
+  SupervisorOptions changed = options_;
+  changed.kinds = std::move(kinds);
+  check_options(changed, *probes_);
+  options_.kinds = std::move(changed.kinds);
+}
+
 std::size_t RecoverySupervisor::abandoned_probes() const { return running_->count(); }
 
 PassReport RecoverySupervisor::run_pass(const Shutdown& shutdown) {

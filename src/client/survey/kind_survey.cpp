@@ -39,21 +39,13 @@ WorkerResult worker_result_of(const ProbeAnswer& answer) {
   return {worker_state_of(answer), ascii_text(clean_text(answer.reason, note_max)), {}, {}};
 }
 
-void add_workload(Workload& total, const Workload& part) {
-  total.jobs += part.jobs;
-  if (part.first_started && (!total.first_started || part.first_started < total.first_started)) {
-    total.first_started = part.first_started;
-  }
-  total.last_started = std::max(total.last_started, part.last_started);
-}
-
 }  // namespace
 
 class KindSurvey::Mixture {
  public:
   void add(const StartTime& started, const ProbeAnswer& answer) {
     if (answer.verdict == Verdict::running) {
-      add_workload(alive_, {1, started, started});
+      alive_.add({1, started, started});
       return;
     }
     if (others_.empty()) other_reason_ = worker_result_of(answer).reason;
@@ -81,22 +73,25 @@ class KindSurvey::Mixture {
 KindSurvey::KindSurvey(std::string kind, SurveyStore& store, Milliseconds recheck, Tell listener)
     : kind_(std::move(kind)), store_(store), recheck_(recheck), listener_(std::move(listener)) {}
 
-KindSurvey::Candidates KindSurvey::run(const Check& check, Clock::Time now) {
-  const std::vector<SurveyPosition> positions = read_workers(now);
+KindSurvey::Candidates KindSurvey::run(const Check& check, Clock::Time now,
+                                       const BatchObserver& observe) {
+  const std::vector<SurveyPosition> positions = read_workers(now, observe);
   check_workers(check, now);
   Candidates candidates = list_jobs(positions, check, now);
   log_changes();
   return candidates;
 }
 
-std::vector<SurveyPosition> KindSurvey::read_workers(Clock::Time now) {
+std::vector<SurveyPosition> KindSurvey::read_workers(Clock::Time now,
+                                                     const BatchObserver& observe) {
   for (auto& [identity, worker] : workers_) worker.batches.clear();
   std::map<std::string, Workload> loads;
   std::vector<SurveyPosition> positions(1);
   for (std::size_t at = 0; at < positions.size(); ++at) {
     const SurveyBatch batch = store_.read_workers(kind_, positions[at]);
+    if (observe) observe(positions[at], batch);
     for (const auto& [identity, load] : batch.workers) {
-      add_workload(loads[identity], load);
+      loads[identity].add(load);
       workers_[identity].batches.push_back(at);
     }
     if (batch.next) positions.push_back(*batch.next);
@@ -196,7 +191,8 @@ void KindSurvey::sort_jobs(const std::string& identity, std::vector<SurveyedJob>
                            const Check& check, Clock::Time now, Candidates& found,
                            Mixture& mixture) const {
   const Tracked& worker = workers_.at(identity);
-  // Each job is checked under its claim anyway.
+  // A restarted container or a StatefulSet's pod has its predecessor's name, so one identity can
+  // have dead old jobs and live new ones. If both ends are dead, the claims check the jobs between.
   const bool all_dead = worker.ends == std::pair(WorkerState::dead, WorkerState::dead);
   std::vector<Worker> asked;
   if (!all_dead) {
@@ -207,12 +203,19 @@ void KindSurvey::sort_jobs(const std::string& identity, std::vector<SurveyedJob>
     SurveyedJob& job = jobs[at];
     const WorkerState state = all_dead ? WorkerState::dead : worker_state_of(answers.at(at));
     if (!all_dead) mixture.add(job.started, answers[at]);
-    if ((state == WorkerState::dead && job.claimable != Claimable::no) ||
-        (state == WorkerState::alive && job.claimable == Claimable::early)) {
+    if (state == WorkerState::dead && job.claimable != Claimable::no) {
+      // Even during a backoff: the job of a lost node has been unknown for long when the node is
+      // tainted. A job that is parked, paused or claimed by another supervisor is left alone.
+      found.urgent.push_back(std::move(job));
+    } else if (state == WorkerState::alive && job.claimable == Claimable::early) {
+      // After an outage of the Kubernetes API or a lapsed lease. The claim resets the failure
+      // count, which would otherwise bring the job closer to being parked.
       found.urgent.push_back(std::move(job));
     } else if (state == WorkerState::unknown && job.claimable == Claimable::now &&
                is_past_patience(worker, now) && job.started <= worker.listed_before &&
                found.unverified.size() < candidates_max) {
+      // Only to record the reason. A busy worker without a usable name finishes many short jobs,
+      // so a job must have outlasted a listing before it is worth a claim.
       found.unverified.push_back(std::move(job));
     }
   }

@@ -17,6 +17,8 @@ class KindSurvey {
  public:
   using Check = std::function<std::vector<ProbeAnswer>(std::span<const Worker>)>;
 
+  using BatchObserver = std::function<void(const SurveyPosition&, const SurveyBatch&)>;
+
   // Bounds memory. The next survey finds the rest.
   static constexpr std::size_t candidates_max = 10'000;
 
@@ -30,8 +32,9 @@ class KindSurvey {
   // and how long a job may be unverifiable before it is claimed to record that in its history.
   KindSurvey(std::string kind, SurveyStore& store, Milliseconds recheck, Tell listener);
 
-  // Throws what the store or `check` throws.
-  Candidates run(const Check& check, Clock::Time now);
+  // `observe` sees each batch before any worker is checked. Throws what the store, `check` or
+  // `observe` throws.
+  Candidates run(const Check& check, Clock::Time now, const BatchObserver& observe = {});
 
   // For ql3.workers.
   WorkerResults results(Clock::Time now) const;
@@ -60,7 +63,7 @@ class KindSurvey {
   // Where the live jobs of one worker lie in time, and what is known of the others.
   class Mixture;
 
-  std::vector<SurveyPosition> read_workers(Clock::Time now);
+  std::vector<SurveyPosition> read_workers(Clock::Time now, const BatchObserver& observe);
   void check_workers(const Check& check, Clock::Time now);
   bool needs_listing(const Tracked& worker, Clock::Time now) const;
   Candidates list_jobs(const std::vector<SurveyPosition>& positions, const Check& check,

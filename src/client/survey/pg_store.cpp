@@ -37,6 +37,23 @@ Result PgSurveyStore::query(const std::string& statement, const std::vector<Para
   return connection_.query(statement.c_str(), parameters, limit);
 }
 
+void PgSurveyStore::listen_for_exits() {
+  const std::lock_guard lock(mutex_);
+  connection_.listen(exit_channel, std::chrono::seconds(10));
+}
+
+bool PgSurveyStore::await_exit(Clock::Time until, std::stop_token stop) {
+  const std::lock_guard lock(mutex_);
+  return connection_.await_notification(until, std::move(stop));
+}
+
+std::set<std::string> PgSurveyStore::attached_kinds() {
+  const Result rows = query("SELECT kind FROM ql3.ql3_kinds()", {});
+  std::set<std::string> kinds;
+  for (int row = 0; row < rows.rows(); ++row) kinds.emplace(rows.text(row, 0));
+  return kinds;
+}
+
 DatabaseTime PgSurveyStore::read_clock() {
   return measure_database_time([this](const char* statement) { return query(statement, {}); });
 }

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <mutex>
+#include <set>
 
 #include "client/connection.hpp"
 #include "client/survey/store.hpp"
@@ -28,6 +29,11 @@ class PgSurveyStore : public SurveyStore {
                                  std::span<const std::string> names) override;
   void record_sightings(const std::string& kind, const SightingsByName& sightings,
                         std::span<const std::string> used_names) override;
+  void listen_for_exits() override;
+  bool await_exit(Clock::Time until, std::stop_token stop) override;
+
+  // The attached kinds that this role may supervise.
+  std::set<std::string> attached_kinds();
 
   // This connection is idle while a batch is concluded, so it can take a part of it.
   std::vector<Concluded> conclude_page(const Holder& holder,

@@ -69,7 +69,15 @@ void Presence::send(bool stopped) {
   }
   for (const Duty& duty : duties_) {
     if (!exchange_ || duty.place.empty()) continue;
-    for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
+    try {
+      for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
+    } catch (const StoreError& error) {
+      // Detaching a queue drops its tables. If that cost the other kinds their heartbeat, a
+      // container of the same name would take this one for ended.
+      if (error.code() != StoreCode::not_ready) throw;
+      const std::lock_guard lock(mutex_);
+      detached_at_[duty.kind] = sent;
+    }
   }
   const std::lock_guard lock(mutex_);
   if (!steady_since_ || sent - last_beat_ > presence_gap_max) steady_since_ = sent;
@@ -108,6 +116,9 @@ bool Presence::may_run(const std::string& kind, const std::string& place) {
   if (!steady_since_ || last_beat_ < known_since || now - last_beat_ > presence_gap_max)
     return true;
   if (continuous_ && last_beat_ - *steady_since_ < presence_steady_min) return true;
+  const auto detached = detached_at_.find(kind);
+  if (detached != detached_at_.end() && last_beat_ - detached->second < presence_steady_min)
+    return true;
   const auto occupied = places_.find(kind);
   return occupied == places_.end() || occupied->second.contains(place);
 }

@@ -62,6 +62,8 @@ class Presence {
   // The first and the latest of an unbroken series of heartbeats.
   std::optional<Clock::Time> steady_since_;
   Clock::Time last_beat_;
+  // When each kind last had nowhere to exchange heartbeats.
+  std::map<std::string, Clock::Time> detached_at_;
 
   std::optional<Heartbeat> thread_;
 };

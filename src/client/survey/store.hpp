@@ -2,10 +2,12 @@
 // jobs that need a decision.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,14 @@ struct Workload {
   std::int64_t jobs = 0;
   StartTime first_started;
   StartTime last_started;
+
+  void add(const Workload& part) {
+    jobs += part.jobs;
+    if (part.first_started && (!first_started || part.first_started < first_started)) {
+      first_started = part.first_started;
+    }
+    last_started = std::max(last_started, part.last_started);
+  }
 
   bool operator==(const Workload&) const = default;
 };
@@ -73,6 +83,9 @@ struct NamedJobs {
   std::size_t urgent = 0;
 };
 
+// The functions of `ql3 run` notify this channel when an incarnation's record becomes evidence.
+inline constexpr char exit_channel[] = "ql3_incarnation";
+
 // Every call throws StoreError and may be repeated. Thread rule: any thread.
 class SurveyStore {
  public:
@@ -94,6 +107,12 @@ class SurveyStore {
                                          std::span<const std::string> names) = 0;
   virtual void record_sightings(const std::string& kind, const SightingsByName& sightings,
                                 std::span<const std::string> used_names) = 0;
+
+  // Subscribes to `exit_channel` where that is possible. Repeating the call costs nothing.
+  virtual void listen_for_exits() {}
+  // Returns true once a notification has arrived since the previous call. Returns false after
+  // `until` or `stop`, and at once without a subscription. Other calls wait meanwhile.
+  virtual bool await_exit(Clock::Time /*until*/, std::stop_token /*stop*/) { return false; }
 };
 
 }  // namespace ql3

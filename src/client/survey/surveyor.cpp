@@ -7,6 +7,7 @@
 
 #include "client/base/retry.hpp"
 #include "client/store_error.hpp"
+#include "client/survey/start_times.hpp"
 
 namespace ql3 {
 
@@ -17,6 +18,9 @@ constexpr Clock::Length survey_sync_period = std::chrono::seconds(5);
 // Events bring a survey forward, but a stream of them must not keep the database busy.
 constexpr Clock::Length survey_spacing_min = std::chrono::milliseconds(50);
 constexpr int survey_spacing_factor = 4;
+// Any role can NOTIFY. Beyond a burst, as in a deploy, notifications cause one survey per period.
+constexpr Clock::Length notified_survey_period = std::chrono::milliseconds(500);
+constexpr int notified_survey_burst = 10;
 // After so many failures in a row, the kind's jobs are claimed one batch after another instead.
 constexpr int survey_failures_max = 5;
 constexpr Clock::Length confirmed_sightings_age_max = std::chrono::milliseconds(250);
@@ -36,14 +40,17 @@ struct Surveyor::Watched {
       : name(kind),
         probe(std::move(worker_probe)),
         memory(kind, owner.store_, owner.presence_, owner.clock_),
+        start_times(kind, owner.store_, memory, [&owner] { return owner.database_now(); }),
         survey(kind, owner.store_, owner.options_.recheck,
                owner.options_.continuous ? owner.listener_ : Tell()) {}
 
   const std::string name;
   const std::shared_ptr<WorkerProbe> probe;
   StoredMemory memory;
+  StartTimeAudit start_times;
   KindSurvey survey;
   KindSurvey::Candidates candidates;
+  bool suspended = false;
   int failures = 0;
   Clock::Time next_report;
   WorkerResults reported;
@@ -73,8 +80,8 @@ class Surveyor::ConfirmingProbe final : public Probe {
     kind_.memory.reload(confirmed_sightings_age_max);
     std::vector<Worker> workers;
     for (const Target& target : page) workers.push_back(worker_of(target));
-    std::vector<ProbeAnswer> answers = kind_.probe->check(
-        workers, {kind_.memory, surveyor_.database_time(), true, std::move(stop), timeout});
+    std::vector<ProbeAnswer> answers =
+        surveyor_.check_workers(kind_, workers, true, std::move(stop), timeout);
     for (ProbeAnswer& answer : answers) answer.watched = true;
     return answers;
   }
@@ -100,10 +107,19 @@ std::shared_ptr<Probe> Surveyor::add(const std::string& kind, std::shared_ptr<Wo
     watched.subscription = watched.probe->subscribe([this] {
       const std::lock_guard lock(mutex_);
       woken_ = true;
-      changed_.notify_all();
+      interrupt_wait();
     });
   }
   return std::make_shared<ConfirmingProbe>(*this, watched);
+}
+
+void Surveyor::suspend(const std::set<std::string>& kinds) {
+  for (Watched& kind : kinds_) {
+    kind.suspended = kinds.contains(kind.name);
+    if (!kind.suspended) continue;
+    kind.candidates = {};
+    kind.failures = 0;
+  }
 }
 
 DatabaseTime Surveyor::database_time() {
@@ -114,6 +130,20 @@ DatabaseTime Surveyor::database_time() {
   lock.lock();
   time_ = read;
   return read;
+}
+
+UnixTime Surveyor::database_now() {
+  const DatabaseTime time = database_time();
+  return time.database + std::chrono::duration_cast<UnixTime>(clock_.now().time_since_epoch()) -
+         time.boot;
+}
+
+std::vector<ProbeAnswer> Surveyor::check_workers(Watched& kind, std::span<const Worker> workers,
+                                                 bool confirm, std::stop_token stop,
+                                                 Clock::Length timeout) {
+  return check_with_audited_times(*kind.probe, workers,
+                                  {kind.memory, database_time(), confirm, std::move(stop), timeout},
+                                  database_now());
 }
 
 bool Surveyor::has_candidates() const {
@@ -137,6 +167,7 @@ void Surveyor::survey(std::stop_token stop) {
   }
   for (Watched& kind : kinds_) {
     if (stop.stop_requested()) return;
+    if (kind.suspended) continue;
     try {
       survey_kind(kind, stop);
     } catch (const std::exception& error) {
@@ -151,12 +182,14 @@ void Surveyor::survey(std::stop_token stop) {
 }
 
 void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
+  // Before the read, so that no exit falls between the two.
+  if (options_.continuous) store_.listen_for_exits();
+  kind.start_times.begin_survey();
   kind.candidates = kind.survey.run(
       [&](std::span<const Worker> workers) {
-        return kind.probe->check(
-            workers, {kind.memory, database_time(), false, stop, options_.probe_timeout});
+        return check_workers(kind, workers, false, stop, options_.probe_timeout);
       },
-      clock_.now());
+      clock_.now(), std::bind_front(&StartTimeAudit::note_batch, &kind.start_times));
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
   kind.memory.reload(survey_sync_period);
   if (!options_.dry_run) kind.memory.flush();
@@ -194,6 +227,22 @@ Clock::Length Surveyor::poll_pause() const {
                                  std::min(options_.interval * 3 / 2, large_survey_pause_max));
 }
 
+// The caller holds the mutex.
+void Surveyor::interrupt_wait() {
+  stop_listening_.request_stop();
+  changed_.notify_all();
+}
+
+// Returns when the survey for a notification may begin.
+Clock::Time Surveyor::admit_notification() {
+  const Clock::Time now = clock_.now();
+  const Clock::Time admitted =
+      std::clamp(next_notified_survey_, now - notified_survey_burst * notified_survey_period,
+                 now + notified_survey_period);
+  next_notified_survey_ = admitted + notified_survey_period;
+  return admitted;
+}
+
 bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
   // A batch is short when another supervisor took some of its jobs; the next one may be free.
   if (std::exchange(claimed_, false) && has_candidates()) return !stop.stop_requested();
@@ -201,10 +250,19 @@ bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
       surveyed_ + std::max(survey_spacing_min, survey_spacing_factor * survey_length_);
   const std::stop_callback on_stop(stop, [this] {
     const std::lock_guard lock(mutex_);
-    changed_.notify_all();
+    interrupt_wait();
   });
   std::unique_lock lock(mutex_);
   waited_ = true;
+  if (!woken_ && !stop.stop_requested()) {
+    stop_listening_ = {};
+    const std::stop_token interrupted = stop_listening_.get_token();
+    lock.unlock();
+    if (store_.await_exit(until, interrupted)) {
+      until = std::min(until, std::max(earliest, admit_notification()));
+    }
+    lock.lock();
+  }
   while (!stop.stop_requested()) {
     const Clock::Time end = woken_ ? std::min(until, earliest) : until;
     if (clock_.now() >= end) return true;
@@ -216,13 +274,14 @@ bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
 NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {
   NamedJobs jobs;
   for (const Watched& kind : kinds_) {
-    if (options_.continuous && kind.failures < survey_failures_max) {
+    if (options_.continuous && !kind.suspended && kind.failures < survey_failures_max) {
       jobs.surveyed_kinds.push_back(kind.name);
     }
   }
   // Kinds with custom probes keep half of the batch.
   auto room = static_cast<std::size_t>(request.page_size);
-  if (request.kinds.size() > kinds_.size()) room = (room + 1) / 2;
+  const auto active = std::ranges::count(kinds_, false, &Watched::suspended);
+  if (std::ssize(request.kinds) > active) room = (room + 1) / 2;
   const auto take_in_turn = [&](std::deque<SurveyedJob> KindSurvey::Candidates::*which) {
     for (bool more = true; more;) {
       more = false;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/survey/kind_survey.hpp"
@@ -39,6 +40,9 @@ class Surveyor final : public ClaimStore {
 
   // Lets a second connection conclude half of each large batch of surveyed jobs.
   void share_conclusions(ConcludeBatch second) { second_connection_ = std::move(second); }
+
+  // Leaves these kinds out of surveys, and resumes all others.
+  void suspend(const std::set<std::string>& kinds);
 
   // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
   void survey(std::stop_token stop);
@@ -77,6 +81,11 @@ class Surveyor final : public ClaimStore {
   bool has_candidates() const;
   NamedJobs take_candidates(const ClaimRequest& request);
   DatabaseTime database_time();
+  UnixTime database_now();
+  std::vector<ProbeAnswer> check_workers(Watched& kind, std::span<const Worker> workers,
+                                         bool confirm, std::stop_token stop, Clock::Length timeout);
+  void interrupt_wait();
+  Clock::Time admit_notification();
 
   const SurveyOptions options_;
   SurveyStore& store_;
@@ -85,8 +94,9 @@ class Surveyor final : public ClaimStore {
   const Tell listener_;
   Clock& clock_;
 
-  std::mutex mutex_;  // guards the next two, which probe threads use too
+  std::mutex mutex_;  // guards the next three, which probe threads use too
   bool woken_ = false;
+  std::stop_source stop_listening_;
   std::optional<DatabaseTime> time_;
   std::condition_variable changed_;
 
@@ -94,6 +104,7 @@ class Surveyor final : public ClaimStore {
   bool truncated_ = false;  // the last survey may have left out jobs of dead workers
   Clock::Time surveyed_;
   Clock::Length survey_length_{};
+  Clock::Time next_notified_survey_;
   // A claim that is repeated after a lost reply names the same jobs.
   std::optional<ClaimToken> last_token_;
   NamedJobs last_jobs_;
