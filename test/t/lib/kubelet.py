@@ -7,10 +7,12 @@ import hashlib
 import io
 import json
 import os
+import signal
 import socket
 import struct
 import subprocess
 import tarfile
+import time
 from pathlib import Path
 
 import kube_cluster
@@ -172,7 +174,9 @@ class Pod:
 
     def __init__(self, node, name, command, env, cwd, **spec):
         self.node, self.name = node, name
-        paths = shared_paths(env) | {"/etc/ld.so.cache": False}
+        paths = {"/etc/ld.so.cache": False} | shared_paths(env)
+        if os.path.isabs(command[0]):
+            paths[str(command[0])] = False
         container = {
             "name": "worker", "image": IMAGE, "imagePullPolicy": "Never", "command": [str(word) for word in command], "workingDir": str(cwd),
             "env": [{"name": key, "value": value} for key, value in {"PATH": "/usr/bin", **env}.items()],
@@ -192,8 +196,11 @@ class Pod:
         return until(running, f"pod {self.name}", pause=0.3)
 
     def kill(self):
-        """Kills every process of the container, as an OOM kill does with cgroup v2."""
-        self.node.ctr("tasks", "kill", "--signal", "KILL", self.container(), check=True)
+        """Kills every process of the container, as an OOM kill does with cgroup v2. Returns the time.monotonic() of that."""
+        container = self.container()
+        tasks = [line.split() for line in self.node.ctr("tasks", "list", text=True, check=True).splitlines()]
+        os.kill(next(int(task[1]) for task in tasks if task[0] == container), signal.SIGKILL)
+        return time.monotonic()
 
     def delete(self, grace):
         self.node.call("DELETE", f"{PODS}/{self.name}?gracePeriodSeconds={grace}")

@@ -17,16 +17,18 @@ def wrapped(script, *options):
 
 
 class RiverSite(WrappedQueue):
-    def __init__(self, server, database):
+    def __init__(self, server, database, program=PROGRAM):
         super().__init__(server, "river", database)
+        self.program = program
         self.add([])
-        self.attach()
-
-    def attach(self):
-        self.execute(PROGRAM, "attach", "--preset", "river", "--yes")
+        self.execute(program, "attach", "--preset", "river", "--yes")
 
     def supervisor(self, *options, probe=PROCESS):
-        return self.start([PROGRAM, "supervise", "--probe", f"river={probe}", *options], self.address)
+        return self.start([self.program, "supervise", "--probe", f"river={probe}", *options], self.address)
+
+    def worker_environment(self, name):
+        """For the real worker of wrapped_queue, which then connects through the socket in PGHOST."""
+        return self.address | {"DATABASE_URL": f"postgres:///{self.database}", "WORKER": name}
 
     def take(self, job, name):
         """Adds a job. Returns the shell command with which a worker takes it; the shell expands `name`."""
