@@ -8,12 +8,15 @@ from . import _nesting
 from ._attempt import Attempt
 from ._call import Call, Errors
 from ._database import AsyncPooled, Connect, resolve
-from ._decorator import Decorator
+from ._decorator import Decorator, RaisingDecorator
 from ._deferred import is_async_action
 from ._encoding import MAX_RESULT_BYTES
+from ._errors import Busy, Conflict, Failed, Halted, NotSent, OnceError, OutcomeUnknown, ResultUnavailable
+from ._raising import RaisingCall
 from ._result import Result, Status
 
-__all__ = ["MAX_RESULT_BYTES", "Result", "Status", "once"]
+__all__ = ["MAX_RESULT_BYTES", "Busy", "Conflict", "Failed", "Halted", "NotSent", "OnceError", "OutcomeUnknown", "Result",
+           "ResultUnavailable", "Status", "once", "once_or_raise"]
 T = TypeVar("T")
 
 
@@ -21,7 +24,11 @@ class _Dataclass(Protocol):
     __dataclass_fields__: ClassVar[dict[str, Any]]
 
 
-Arguments = Union[Mapping[str, Any], _Dataclass, None]
+class _PydanticModel(Protocol):
+    def model_dump(self) -> Any: ...
+
+
+Arguments = Union[Mapping[str, Any], _Dataclass, _PydanticModel, None]
 
 
 @overload
@@ -59,23 +66,67 @@ def once(
     observe_after  seconds without a heartbeat after which the outcome counts as unknown
     deadline       seconds allowed for obtaining the permit; does not limit the action
 
-    An exception from `run` is raised again after the outcome is stored. Without `run`, once() returns a decorator:
-    `request` and `item` are then format strings over the function's parameters, and `arguments` defaults to those parameters.
+    An exception from `run` is raised again after the outcome is stored. Only NotSent lets a retry call the action again.
+    Without `run`, once() returns a decorator: `request` and `item` are then format strings over the function's parameters,
+    and `arguments` defaults to those parameters.
+
+    In a background job, use once_or_raise(). A queue takes any returned Result for a success, even `busy`.
     """
     if run is None:
         configured = functools.partial(once, connect, action=action, failed_on=failed_on, observe_after=observe_after, deadline=deadline)
         return Decorator(configured, request, item, arguments)
+    call, is_async = _prepare(connect, request, item, action, arguments, run, failed_on, observe_after, deadline)
+    return call.run_async(run) if is_async else call.run(run)
+
+
+@overload
+def once_or_raise(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: Callable[[], T], returns: Any = None, failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> T: ...
+
+
+@overload
+def once_or_raise(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: None = None, returns: Any = None, failed_on: Errors = (), observe_after: float = 300, deadline: float = 30,
+) -> RaisingDecorator: ...
+
+
+def once_or_raise(
+    connect: Connect, *, request: str, item: str, action: str, arguments: Arguments = None,
+    run: Optional[Callable[[], Any]] = None, returns: Any = None, failed_on: Errors = (), observe_after: float = 300,
+    deadline: float = 30,
+) -> Any:
+    """once() for background jobs: returns the action's value if it succeeded, now or before, and otherwise raises.
+
+    returns  the type that a repeat rebuilds from the stored JSON; the default is the action's return annotation
+
+    Raises Busy, Halted, NotSent, Failed, OutcomeUnknown, Conflict or ResultUnavailable. If the action raised another
+    exception in this call, that is the `__cause__` of Failed or OutcomeUnknown.
+    """
+    if run is None:
+        configured = functools.partial(once_or_raise, connect, action=action, returns=returns, failed_on=failed_on,
+                                       observe_after=observe_after, deadline=deadline)
+        return RaisingDecorator(configured, request, item, arguments)
+    call, is_async = _prepare(connect, request, item, action, arguments, run, failed_on, observe_after, deadline)
+    raising = RaisingCall(call, returns)
+    return raising.run_async(run) if is_async else raising.run(run)
+
+
+def _prepare(connect: Connect, request: str, item: str, action: str, arguments: Arguments, run: Callable[[], Any],
+             failed_on: Errors, observe_after: float, deadline: float) -> tuple[Call, bool]:
+    """Validates a call before anything is claimed. Also returns whether the action is async."""
     try:
         failed_on = _exception_classes(failed_on)
         is_async = is_async_action(run)
         database = resolve(connect)
         if isinstance(database, AsyncPooled) and not is_async:
             raise TypeError("an async pool or engine requires an async function as the action")
-        call = Call(database, Attempt(request, item, action, arguments or {}, observe_after, deadline), failed_on)
+        return Call(database, Attempt(request, item, action, arguments or {}, observe_after, deadline), failed_on), is_async
     except Exception as error:
         _nesting.mark(error)
         raise
-    return call.run_async(run) if is_async else call.run(run)
 
 
 def _exception_classes(failed_on: Any) -> Errors:

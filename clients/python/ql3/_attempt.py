@@ -5,17 +5,18 @@ import os
 import random
 import re
 import socket
-import unicodedata
 import uuid
 from typing import Any, NamedTuple, Optional
 
 from ._background import clock, log
 from ._database.query import REPLY_TIMEOUT, Query, is_bad_text, is_database_error, is_transient
 from ._encoding import decode_result, encode_arguments, encode_result
+from ._keys import check_id, check_key
 from ._result import Result, with_omission
 from ._steps import Steps, retry
 
-CLAIM = "SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)"
+CLAIM = ("SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at)::text AS age "
+         "FROM ql3.ql3_dispatch_claim($1, $2, $3, $4::jsonb, $5, $6::uuid, $7::interval)")
 PERMIT = "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4::uuid, $5::uuid)"
 EXTEND = "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4::uuid, $5::interval)"
 SETTLE = "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4::uuid, $5, $6, $7::uuid)"
@@ -34,21 +35,10 @@ class Outcome(NamedTuple):
     value: object = None
 
 
-def check_id(name: str, text: object) -> None:
-    if not isinstance(text, str):
-        raise TypeError(f"{name} must be a str, not {type(text).__name__}")
-    if "\0" in text:  # libpq would cut the id there
-        raise ValueError(f"{name} contains a NUL character")
-    for character in text[:1] + text[-1:]:
-        if unicodedata.category(character) in ("Cc", "Cf", "Zs", "Zl", "Zp"):
-            log.warning("%s %a starts or ends with an invisible character, so it differs from the same id without it", name, text)
-            return
-
-
 class Attempt:
     def __init__(self, request: str, item: str, action: str, arguments: object, observe_after: float, deadline: float):
-        check_id("request", request)
-        check_id("item", item)
+        check_key("request", request)
+        check_key("item", item)
         check_id("action", action)
         self.key = (request, item)
         self.identity = (action, encode_arguments(arguments))
@@ -58,6 +48,7 @@ class Attempt:
         # Token and permit id, from just before the claim is sent until nothing is left to settle.
         self.ids: Optional[tuple[str, str]] = None
         self.permit_expires = -math.inf
+        self.retry_after = 1.0  # seconds, if the item is busy
 
     def begin(self) -> Steps[Optional[Result[Any]]]:
         """Returns None if the action may be called, and otherwise the result of once()."""
@@ -65,8 +56,8 @@ class Attempt:
         while True:
             token, permit = self.ids = str(uuid.uuid4()), str(uuid.uuid4())
             try:
-                verdict, state, detail = yield from retry(CLAIM, *self.key, *self.identity, self.writer, token,
-                                                          f"{self.observe_after} s", until=until)
+                verdict, state, detail, age = yield from retry(CLAIM, *self.key, *self.identity, self.writer, token,
+                                                               f"{self.observe_after} s", until=until)
             except Exception as error:
                 yield from self._release_unanswered_claim(token)
                 if not is_transient(error):
@@ -79,6 +70,8 @@ class Attempt:
                 yield from self.settle(Outcome("not_sent", reason))
             elif verdict != "released":
                 self.ids = None
+                # Waiting as long as the other attempt has lasted doubles the delay, with no state in the job.
+                self.retry_after = max(1.0, min(float(age or 0), self.observe_after / 5))
                 return (yield from self._result_of_verdict(verdict or "", state, detail, until))
             if clock() >= until:
                 return Result("not_sent", detail=reason)

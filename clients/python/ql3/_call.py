@@ -16,6 +16,7 @@ from ._cleanup import cleanups
 from ._database import AsyncPooled, Database
 from ._deferred import find_unfinished
 from ._encoding import MAX_RESULT_BYTES, encode_result, omission_reason
+from ._errors import Failed, NotSent
 from ._result import Result, with_omission
 
 T = TypeVar("T")
@@ -108,9 +109,8 @@ class Call:
         if self.started_ns is None:
             self.outcome = Outcome("not_sent", "the call was cancelled, or its permit expired, before the action started")
         elif self.error is not None:
-            declared = isinstance(self.error, self.failed_on) and not _nesting.left_once_since(self.error, self.started_ns)
             text = "".join(traceback.format_exception_only(type(self.error), self.error)).strip()
-            self.outcome = Outcome("failed" if declared else "unknown", text)
+            self.outcome = Outcome(self._declared_outcome(self.error, self.started_ns), text)
         elif unfinished := find_unfinished(self.value):
             # This is never not_sent: the action may have had an effect before it returned.
             message = (f"the action returned unfinished work ({unfinished}); finish it inside the action, "
@@ -122,6 +122,15 @@ class Call:
         else:
             self.outcome = Outcome("succeeded", encode_result(self.value), self.value)
         return self.outcome
+
+    def _declared_outcome(self, error: Exception, started_ns: int) -> str:
+        if _nesting.left_once_since(error, started_ns):
+            return "unknown"
+        # In a group, such as the tries of a retry loop, any other exception may stand for an effect.
+        for declaration, outcome in ((NotSent, "not_sent"), (Failed, "failed")):
+            if all(isinstance(each, declaration) for each in _nesting.leaves(error)):
+                return outcome
+        return "failed" if isinstance(error, self.failed_on) else "unknown"
 
     def _result(self) -> Result[Any]:
         outcome = self._decide()

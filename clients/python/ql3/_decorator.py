@@ -1,10 +1,10 @@
-"""once() as a decorator."""
+"""once() and once_or_raise() as decorators."""
 
 import functools
 import inspect
 import json
 from collections.abc import Coroutine, Mapping
-from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast, overload
 
 from ._deferred import is_async_action
 from ._result import Result
@@ -27,10 +27,33 @@ def _without_receiver(given: Mapping[str, Any]) -> Mapping[str, Any]:
     return given
 
 
-class Decorator:
-    def __init__(self, once: Callable[..., Any], request: str, item: str, arguments: object):
-        self._once, self._request, self._item, self._arguments = once, request, item, arguments
+def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, function: Any) -> Any:
+    if isinstance(function, (staticmethod, classmethod)):
+        return type(function)(_wrap(once, request, item, arguments, function.__func__))
+    signature = inspect.signature(function)
 
+    @functools.wraps(function)
+    def call(*args: Any, **kwargs: Any) -> Any:
+        bound = signature.bind(*args, **kwargs)
+        bound.apply_defaults()
+        given = bound.arguments
+        return once(request=request.format_map(given), item=item.format_map(given),
+                    arguments=_without_receiver(given) if arguments is None else arguments,
+                    run=functools.partial(function, *args, **kwargs))
+
+    @functools.wraps(function)
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
+        return await call(*args, **kwargs)
+
+    return call_async if is_async_action(function) else call
+
+
+class _Configured:
+    def __init__(self, once: Callable[..., Any], request: str, item: str, arguments: object):
+        self._wrap = functools.partial(_wrap, once, request, item, arguments)
+
+
+class Decorator(_Configured):
     @overload
     def __call__(  # type: ignore[overload-overlap]
         self, function: "Callable[P, Coroutine[Any, Any, T]]"
@@ -40,21 +63,9 @@ class Decorator:
     def __call__(self, function: "Callable[P, T]") -> "Callable[P, Result[T]]": ...
 
     def __call__(self, function: Any) -> Any:
-        if isinstance(function, (staticmethod, classmethod)):
-            return type(function)(self(function.__func__))
-        signature = inspect.signature(function)
+        return self._wrap(function)
 
-        @functools.wraps(function)
-        def call(*args: Any, **kwargs: Any) -> Any:
-            bound = signature.bind(*args, **kwargs)
-            bound.apply_defaults()
-            given = bound.arguments
-            return self._once(request=self._request.format_map(given), item=self._item.format_map(given),
-                              arguments=_without_receiver(given) if self._arguments is None else self._arguments,
-                              run=functools.partial(function, *args, **kwargs))
 
-        @functools.wraps(function)
-        async def call_async(*args: Any, **kwargs: Any) -> Any:
-            return await call(*args, **kwargs)
-
-        return call_async if is_async_action(function) else call
+class RaisingDecorator(_Configured):
+    def __call__(self, function: "Callable[P, T]") -> "Callable[P, T]":
+        return cast("Callable[P, T]", self._wrap(function))

@@ -13,6 +13,8 @@ import uuid
 from collections.abc import Mapping, Set
 from typing import Any, Optional
 
+from ._models import field_as_json, is_orm_object, is_pydantic_model, model_as_json
+
 # See "Stored results" in docs/dispatch.md.
 JSON_PREFIX = "ql3:json:"
 OMITTED_PREFIX = "ql3:omitted:"
@@ -32,21 +34,21 @@ def _canonical_decimal(number: decimal.Decimal) -> str:
     return text.rstrip("0").rstrip(".") if "." in text else text
 
 
-def _convert(value: Any, canonical: bool) -> Any:
+def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
     """Reduces a value to JSON's types. With `canonical`, equal decimals and equal instants get the same form."""
     if value is None or isinstance(value, (str, int, float)):
         return value
     if isinstance(value, Mapping):
-        converted = {_convert(key, canonical): _convert(each, canonical) for key, each in value.items()}
+        converted = {_convert(key, canonical, in_model): _convert(each, canonical, in_model) for key, each in value.items()}
         if len(converted) != len(value):
             raise ValueError("two keys of a mapping have the same JSON encoding")
         return converted
     if isinstance(value, (list, tuple)):
-        return [_convert(each, canonical) for each in value]
+        return [_convert(each, canonical, in_model) for each in value]
     if isinstance(value, Set):
-        return sorted((_convert(each, canonical) for each in value), key=_serialize)
+        return sorted((_convert(each, canonical, in_model) for each in value), key=_serialize)
     if isinstance(value, enum.Enum):
-        return _convert(value.value, canonical)
+        return _convert(value.value, canonical, in_model)
     if isinstance(value, decimal.Decimal):
         return _canonical_decimal(value) if canonical else str(value)
     if canonical and isinstance(value, datetime.datetime) and value.utcoffset() is not None:
@@ -58,7 +60,14 @@ def _convert(value: Any, canonical: bool) -> Any:
     if isinstance(value, (uuid.UUID, pathlib.PurePath)):
         return str(value)
     if dataclasses.is_dataclass(type(value)):
-        return {field.name: _convert(getattr(value, field.name), canonical) for field in dataclasses.fields(value)}
+        return {field.name: _convert(getattr(value, field.name), canonical, in_model) for field in dataclasses.fields(value)}
+    if is_orm_object(value):  # also a table of SQLModel, whose pydantic fields depend on what the session has loaded
+        raise TypeError(f"{type(value).__name__} is an ORM object, which can change between retries; pass its primary key instead")
+    if is_pydantic_model(type(value)):
+        # pydantic's own JSON is not canonical: it keeps a set's order, a decimal's zeros and a time's offset.
+        return _convert(value.model_dump(warnings=False), canonical, True) if canonical else model_as_json(value)
+    if in_model:
+        return field_as_json(value)
     raise TypeError(f"{type(value).__name__} has no stable JSON encoding; pass the values that identify the action in arguments=")
 
 
@@ -68,7 +77,7 @@ def encode_arguments(arguments: object) -> str:
     except RecursionError:
         raise ValueError("the arguments are circular or nested too deeply") from None
     if not isinstance(converted, dict):
-        raise TypeError(f"arguments must be a mapping or a dataclass, not {type(arguments).__name__}")
+        raise TypeError(f"arguments must be a mapping, a dataclass or a pydantic model, not {type(arguments).__name__}")
     return _serialize(converted)
 
 

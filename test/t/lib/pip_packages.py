@@ -29,4 +29,4 @@ def use_application_libraries():
     """Makes the libraries that the Python client supports importable."""
     sys.path[:0] = [f"{ROOT}/clients/python", install(
         "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.10", "asyncpg==0.32.0",
-        "django==5.2.20", "starlette==1.11.2")]
+        "django==5.2.20", "starlette==1.11.2", "pydantic==2.14.4")]

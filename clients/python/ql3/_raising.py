@@ -1,0 +1,99 @@
+"""Turns the end of a call into the action's value or an exception, for once_or_raise()."""
+
+import contextlib
+from collections.abc import Awaitable, Iterator
+from typing import Any, Callable
+
+from . import _nesting
+from ._background import log
+from ._call import Call
+from ._encoding import decode_result
+from ._errors import Busy, Conflict, Failed, Halted, NotSent, OnceError, OutcomeUnknown, ResultUnavailable
+from ._restore import restore, return_type
+from ._result import Result
+
+_ERRORS: dict[str, tuple[type[OnceError], str]] = {
+    "busy": (Busy, "is busy"),
+    "halted": (Halted, "was not started"),
+    "conflict": (Conflict, "conflicts with an earlier call"),
+    "not_sent": (NotSent, "was not sent"),
+    "failed": (Failed, "failed"),
+    "unknown": (OutcomeUnknown, "has an unknown outcome"),
+}
+
+
+class RaisingCall:
+    def __init__(self, call: Call, returns: Any):
+        self.call, self.returns = call, returns
+
+    def run(self, action: Callable[[], Any]) -> Any:
+        with self._translating():
+            return self._value(self.call.run(action), action)
+
+    async def run_async(self, action: Callable[[], Awaitable[Any]]) -> Any:
+        with self._translating():
+            return self._value(await self.call.run_async(action), action)
+
+    @contextlib.contextmanager
+    def _translating(self) -> Iterator[None]:
+        """Replaces the action's exception with the one for its outcome, which a repeat raises too."""
+        try:
+            yield
+        except Exception as error:
+            outcome = self.call.outcome
+            if error is not self.call.error or outcome is None or self._declares(error, outcome.name):
+                _nesting.mark(error)
+                raise
+            replacement = self._error(outcome.name, outcome.detail)
+            _nesting.mark(replacement)
+            raise replacement from error
+
+    @staticmethod
+    def _declares(error: Exception, outcome: str) -> bool:
+        """A nested call's OutcomeUnknown is about another item, so it is replaced too."""
+        return outcome != "unknown" and isinstance(error, _ERRORS[outcome][0])
+
+    def _describe(self) -> str:
+        request, item = self.call.attempt.key
+        return f"item {item!r} of request {request!r}"
+
+    def _error(self, status: str, detail: object) -> OnceError:
+        kind, meaning = _ERRORS[status]
+        error = kind(f"{self._describe()} {meaning}" + (f": {detail}" if detail else ""))
+        if isinstance(error, Busy):
+            error.retry_after = self.call.attempt.retry_after
+        return error
+
+    def _value(self, result: Result[Any], action: object) -> Any:
+        if not result.succeeded:
+            # An item that was closed as not_sent stays closed, so NotSent would invite useless retries.
+            raise self._error("failed" if result.status == "done_before" else result.status, result.detail)
+        hint = return_type(action) if self.returns is None else self.returns
+        if result.status == "done":
+            self._warn_if_repeat_differs(result, hint)
+            return result.value
+        if hint is type(None):
+            return None
+        if result.omitted:
+            raise self._unavailable(result.omitted)
+        try:
+            return restore(result.value, hint)
+        except Exception as error:
+            raise self._unavailable("wrong_type") from error
+
+    def _unavailable(self, reason: str) -> ResultUnavailable:
+        error = ResultUnavailable(f"{self._describe()} succeeded before, but its result cannot be returned ({reason}); "
+                                  'if the action has no result, annotate it with "-> None"')
+        error.reason = reason
+        return error
+
+    def _warn_if_repeat_differs(self, result: Result[Any], hint: Any) -> None:
+        """Repeats are rare, so the first call reports what would otherwise surface only after a crash."""
+        if result.value is None or result.omitted == "too_large" or self.call.outcome is None:
+            return
+        stored, omitted = decode_result(self.call.outcome.detail, 0)
+        with contextlib.suppress(Exception):
+            if not omitted and hint is not type(None) and restore(stored, hint) == result.value:
+                return
+        log.warning("a repeat of %s cannot return the same %s; return a supported type, and name it in the action's "
+                    "return annotation or in returns=", self._describe(), type(result.value).__name__)
