@@ -6,6 +6,7 @@
 //   g++ -std=c++20 dispatch.cpp -o dispatch $(pkg-config --cflags --libs ql3 libcurl)
 #include <exception>
 #include <iostream>
+#include <set>
 #include <string>
 
 #include <curl/curl.h>
@@ -13,6 +14,14 @@
 #include <ql3/dispatch.hpp>
 #include <ql3/dispatch_pg_store.hpp>
 #include <unistd.h>
+
+ql3::outcome outcome_of(long status) {
+  // Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so
+  // can a redirect.
+  static const std::set<long> rejected{400, 401, 402, 403, 404, 405, 413, 415, 422, 429};
+  if (status / 100 == 2) return ql3::outcome::succeeded;
+  return rejected.contains(status) ? ql3::outcome::failed : ql3::outcome::unknown;
+}
 
 // Called once or not at all. What it throws counts as unknown.
 ql3::CallResult post(const std::string& url, const std::string& body) {
@@ -24,10 +33,10 @@ ql3::CallResult post(const std::string& url, const std::string& body) {
   long status = 0;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
   curl_easy_cleanup(curl);
+  if (end == CURLE_COULDNT_CONNECT) return {ql3::outcome::not_sent, curl_easy_strerror(end)};
   if (end != CURLE_OK)
     return {ql3::outcome::unknown, curl_easy_strerror(end)};  // it may have arrived
-  const ql3::outcome what = status / 100 == 2 ? ql3::outcome::succeeded : ql3::outcome::failed;
-  return {what, "HTTP " + std::to_string(status)};
+  return {outcome_of(status), "HTTP " + std::to_string(status)};
 }
 
 int exit_code(const ql3::DispatchReport& report) {
@@ -38,7 +47,7 @@ int exit_code(const ql3::DispatchReport& report) {
              : report.what == ql3::outcome::failed  ? 10
                                                     : 15;
     case End::foreign: return 11;
-    case End::concluded: return 12;
+    case End::concluded: return report.what == ql3::outcome::succeeded ? 12 : 10;
     case End::identity_conflict: return 13;
     case End::halted: return 14;  // until an operator has spoken
     case End::left: return 15;

@@ -9,23 +9,36 @@ import urllib.error
 import urllib.request
 
 import psycopg  # psycopg2 does as well
-from ql3 import once
+from ql3 import NotSent, once
 
 EXITS = {"done": 0, "failed": 10, "busy": 11, "done_before": 12, "conflict": 13, "halted": 14, "unknown": 15, "not_sent": 16}
+# Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so can a redirect.
+REJECTED = {400, 401, 402, 403, 404, 405, 413, 415, 422, 429}
 
 
 class Refused(Exception):
     """The other side says that it did nothing."""
 
 
+class NoRedirects(urllib.request.HTTPRedirectHandler):
+    """The response to a second request says nothing about the first."""
+
+    def redirect_request(self, *_):
+        return None
+
+
 def post(url, request, item):
     body = json.dumps({"request": request, "item": item}).encode()
     try:
-        with urllib.request.urlopen(url, body, timeout=60) as answer:
+        with urllib.request.build_opener(NoRedirects).open(url, body, timeout=60) as answer:
             return f"HTTP {answer.status}"
     except urllib.error.HTTPError as error:
-        if error.code < 500:  # a gateway's 504 may come after the deed
+        if error.code in REJECTED:
             raise Refused(f"HTTP {error.code}") from error
+        raise
+    except urllib.error.URLError as error:
+        if isinstance(error.reason, ConnectionRefusedError):
+            raise NotSent(error.reason) from error
         raise
 
 
@@ -33,7 +46,10 @@ def main(dsn, request, item, url):
     try:
         result = once(lambda: psycopg.connect(dsn), request=request, item=item, action="restart", arguments={"url": url},
                       run=lambda: post(url, request, item), failed_on=(Refused,))
-        return result.word, result.detail
+        failed_before = result.status == "done_before" and not result.succeeded
+        return "failed" if failed_before else result.status, result.detail
+    except NotSent as error:
+        return "not_sent", error
     except Refused as error:
         return "failed", error
     except OSError as error:

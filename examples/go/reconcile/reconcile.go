@@ -6,11 +6,18 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"ql3.invalid/ql3"
 )
+
+// Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so can a redirect.
+var rejected = []int{400, 401, 402, 403, 404, 405, 413, 415, 422, 429}
+
+// The client follows no redirect, because the result of a second request says nothing about the first.
+var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 type reconciler struct {
 	api *apiServer
@@ -44,7 +51,7 @@ func (r *reconciler) switchover(ctx context.Context, candidate string) (string, 
 	if err != nil {
 		return "", ql3.Failed(err)
 	}
-	answer, err := http.DefaultClient.Do(order)
+	answer, err := client.Do(order)
 	if dial := new(net.OpError); errors.As(err, &dial) && dial.Op == "dial" {
 		return "", ql3.NotSent(err) // nothing went out, so the next round may call
 	}
@@ -52,10 +59,10 @@ func (r *reconciler) switchover(ctx context.Context, candidate string) (string, 
 		return "", err // it may have arrived
 	}
 	defer answer.Body.Close()
-	switch answer.StatusCode / 100 {
-	case 2:
+	switch {
+	case answer.StatusCode/100 == 2:
 		return answer.Status, nil
-	case 4: // refused, so it did not happen
+	case slices.Contains(rejected, answer.StatusCode):
 		return "", ql3.Failed(errors.New(answer.Status))
 	}
 	return "", errors.New(answer.Status)

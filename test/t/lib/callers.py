@@ -15,6 +15,7 @@ from proxy import Proxy
 
 GONE = 2147483000  # no process has such a number
 LIMIT = 200
+AMBIGUOUS = (303, 408, 409, 500, 502, 504)  # HTTP statuses that do not prove that nothing happened
 
 
 def build(*words, **environment):
@@ -39,9 +40,14 @@ class Ledger:
                 ledger.calls.append(body.decode())
                 if ledger.answer:
                     self.send_response(ledger.answer)
+                    self.send_header("Location", "/receipt")
                     self.send_header("Content-Length", "0")
                     self.end_headers()
                 self.close_connection = True
+
+            def do_GET(self):
+                """The target of a redirect. Its status is not the action's."""
+                self.send_error(404)
 
             def log_message(self, *_):
                 pass
@@ -170,11 +176,18 @@ class Callers:
         has(self.ledger.calls[-1], request, "the other side is told the request")
 
     def outcomes(self):
-        self.ledger.answer = 409
-        self.dispatch(10, "refused by the other side", (1, 1), ["failed"], again=12)
+        self.ledger.answer = 422
+        self.dispatch(10, "refused by the other side", (1, 1), ["failed"], again=10)
+        for self.ledger.answer in AMBIGUOUS:
+            self.dispatch(15, f"HTTP {self.ledger.answer} after the action", (1, 1), ["claimed"])
         self.ledger.answer = None
         self.dispatch(15, "no answer from the other side", (1, 1), ["claimed"], again=15)
         self.ledger.answer = 204
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            url, self.ledger.url = self.ledger.url, f"http://127.0.0.1:{closed.getsockname()[1]}/"
+            self.dispatch(16, "refused connection", (0, 0), ["released"])
+            self.ledger.url = url
 
     def loses_dispatch_replies(self):
         self.proxy.order("lose", "ql3_dispatch_claim")
@@ -191,7 +204,7 @@ class Callers:
         self.proxy.order("late", "ql3_dispatch_permit")
         self.dispatch(first, "permit that arrives late", calls, ["released", "succeeded"], again)
         self.proxy.order("first", "ql3_dispatch_permit", self.overridden)
-        self.dispatch(self.refused, "permit refused", (0, 0), ["failed"], again=12)
+        self.dispatch(self.refused, "permit refused", (0, 0), ["failed"], again=10)
 
     def overridden(self):
         [(attempt,)] = self.ask("SELECT attempt FROM ql3.dispatches WHERE request_uid = %s", f"r{self.request}")
