@@ -68,7 +68,9 @@ sanitize.address = -fsanitize=address,undefined -fno-wrapv -DUSE_ASSERT_CHECKING
 sanitize.thread = -fsanitize=thread
 out = build/$(KIND)
 compile = $(CXX) $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
-libraries = -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
+# Beside a shared libasan, a shared libubsan ignores log_path, and its reports would be overlooked.
+runtime.address = -static-libasan -static-libubsan
+libraries = $(runtime.$(KIND)) -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
 objects = $(call outputs,$1,$(out)/%.o)
 
 $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk
@@ -77,7 +79,7 @@ $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk
 	@$(compile) -MMD -MP -c -o $@ $<
 
 $(out)/bin/ql3: $(call objects,core client cli)
-	@mkdir -p $(@D)
+	@mkdir -p $(@D) $(out)/share/ql3 && ln -sfn ../../../../queues $(out)/share/ql3/queues
 	@$(compile) -o $@ $^ $(libraries) -lprometheus-cpp-pull -lprometheus-cpp-core -lcivetweb -lncursesw -ltinfo
 $(out)/bin/unit: $(call objects,core client test-client $(if $(filter address,$(KIND)),test-core))
 	@mkdir -p $(@D)
@@ -85,8 +87,8 @@ $(out)/bin/unit: $(call objects,core client test-client $(if $(filter address,$(
 $(out)/ql3.so: $(call objects,core pg)
 	@$(compile) -shared -Wl,--version-script=src/pg/exports.map -o $@ $^
 
-# The program takes as long to compile as all the rest: in the long form only.
-sanitized: $(out)/bin/unit $(if $(filter address,$(KIND)),$(out)/ql3.so) $(if $(QL3_STRESS),$(out)/bin/ql3)
+# The CLI takes as long to compile as all the rest, so only the long form builds it for ThreadSanitizer too.
+sanitized: $(out)/bin/unit $(if $(filter address,$(KIND)),$(out)/ql3.so $(out)/bin/ql3) $(if $(QL3_STRESS),$(out)/bin/ql3)
 
 # KIND=unoptimized, for `make demo` in a tree that has not been built: the extension, the CLI and the demo's worker
 # in their usual places. A later `make` replaces them.
