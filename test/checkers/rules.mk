@@ -46,13 +46,26 @@ build/other/$(CXX)/%.done: $(unified)/%.cpp $(inputs)
 	@$(CXX) $(language) $(warnings) -Wno-subobject-linkage -Werror -O1 -fPIC -c -o /dev/null $<
 	@touch $@
 
-# JSON and the command line are templates that clang-tidy reads for minutes: client and program in the long form only.
-tidy: $(call outputs,core pg $(if $(QL3_STRESS),client cli),build/tidy/%.done)
+# Of the files in exempt.txt, those of the client and the CLI are checked in the long form only.
+tidy: tidy-new $(call outputs,core pg $(if $(QL3_STRESS),client cli),build/tidy/%.done)
 build/tidy/%.done: $(unified)/%.cpp .clang-tidy $(inputs)
 	@mkdir -p $(@D)
 	@echo 'TIDY $*'
 	@clang-tidy --quiet --warnings-as-errors='*' $< -- $(language) $(warnings) 2>build/tidy/$*.log || \
 		{ cat build/tidy/$*.log >&2; exit 1; }
+	@touch $@
+
+# Every other C++ file. The static analyzer's default depth would take longer than all other checks together.
+ifneq ($(filter tidy tidy-new,$(MAKECMDGOALS)),)
+tidy_units := $(or $(shell test/checkers/tidy-units build/tidy-new),$(error test/checkers/tidy-units failed))
+endif
+shallow = -Xclang -analyzer-config -Xclang mode=shallow,max-nodes=20000
+tidy-new: $(tidy_units:.cpp=.done)
+$(tidy_units:.cpp=.done): %.done: %.cpp .clang-tidy test/checkers/exempt.txt $(inputs) $(call find,test demo examples bench,*.[ch]pp)
+	@mkdir -p $(@D)/include && ln -sfn $(CURDIR)/src/client $(@D)/include/ql3
+	@echo 'TIDY $(*F)'
+	@clang-tidy --quiet --warnings-as-errors='*' --header-filter=. --line-filter="$$(cat $(@D)/filter.json)" $< -- \
+		$(language) -isystem $(@D)/include $(warnings) $(shallow) 2>$*.log || { cat $*.log >&2; exit 1; }
 	@touch $@
 
 cppcheck: build/cppcheck.done
@@ -106,4 +119,4 @@ demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
 
 -include $(wildcard $(out)/*.d)
 
-.PHONY: clang other tidy cppcheck sanitized demo
+.PHONY: clang other tidy tidy-new cppcheck sanitized demo
