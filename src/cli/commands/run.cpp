@@ -2,7 +2,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <memory>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -10,12 +9,17 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
+#include "cli/log.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/outer.hpp"
 #include "cli/run/tag_url.hpp"
+#include "client/base/text.hpp"
 #include "client/claim_token.hpp"
+#include "client/evidence/process/procfs.hpp"
+#include "client/input/connection_string.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli {
 
@@ -33,27 +37,44 @@ std::string url_variable_fault(const std::string& name) {
   return good ? "" : "expected the name of an environment variable, such as DATABASE_URL";
 }
 
+bool is_value_of_variable(const std::string& text, const char* name) {
+  const char* const value = std::getenv(name);
+  return value != nullptr && text == value;
+}
+
+// A worker may not use the variable at all, or its driver may accept what libpq does not. A
+// connection string that was typed as an option is a usage error instead.
+void check_wrapper_database(wrapper::Launch& launch) {
+  std::string& dsn = launch.database.dsn;
+  const bool is_inherited =
+      is_value_of_variable(dsn, "QL3_DSN") || is_value_of_variable(dsn, "DATABASE_URL");
+  try {
+    dsn = input::to_libpq_dsn(dsn, input::UnknownParameters::ignore);
+  } catch (const StoreError& error) {
+    if (!is_inherited) throw;
+    wrapper::execute_unprotected(launch, error.what());
+  }
+}
+
 int wrap_worker(const WrapperOptions& options) {
   wrapper::Launch launch = options.launch;
   launch.database = connection_to(options.database, "ql3 run");
   // Warnings about sessions that ended by themselves do not belong in the worker's output.
   launch.database.on_notice = nullptr;
-  launch.tag = "ql3:" + random_hex(8);
-  launch.pid = getpid();
-  launch.started = BootClock::now();
+  check_wrapper_database(launch);
+  launch.self = {"ql3:" + random_hex(8), ascii_text(read_host_name()), getpid(), BootClock::now()};
 
-  const std::string name = launch.trust_pooler ? launch.tag + " - trusted" : launch.tag;
+  const std::string name = launch.self.tag + (launch.trust_pooler ? " - trusted" : "");
   launch.environment["PGAPPNAME"] = name;
   for (const std::string& variable : options.url_variables) {
     const char* const url = std::getenv(variable.c_str());
-    const auto tagged = wrapper::tagged_url(url == nullptr ? "" : url, name);
-    if (!tagged) {
-      throw std::invalid_argument(fmt::format("--tag-url: environment variable {} {}", variable,
-                                              url == nullptr ? "is not set" : "is not a URL"));
+    if (const auto tagged = wrapper::tagged_url(url == nullptr ? "" : url, name)) {
+      launch.environment[variable] = *tagged;
+    } else {
+      log::warn("the worker may be unprotected: --tag-url: environment variable {} {}", variable,
+                url == nullptr ? "is not set" : "is not a URL");
     }
-    launch.environment[variable] = *tagged;
   }
-  unsetenv("PGAPPNAME");
   return wrapper::run_outer(launch);
 }
 
@@ -66,6 +87,15 @@ Run declare_wrapper(CLI::App& app) {
                "freeze the worker after this long without a renewal (default 30s)");
   app.add_flag("--no-freeze", launch.no_freeze,
                "only record exits: never freeze the worker, and never let its lease expire");
+  add_duration(app, "--stop-timeout", launch.stop_timeout, std::chrono::milliseconds(500),
+               std::chrono::hours(24),
+               "kill the worker this long after SIGTERM or SIGINT, and record its exit; set it "
+               "below the platform's grace period");
+  app.add_option("--state", launch.state_directory,
+                 "a directory that survives a restart, in which the next wrapper finds this "
+                 "worker's death")
+      ->check(blank_fault)
+      ->type_name("DIR");
   app.add_option("--tag-url", options->url_variables,
                  "also set application_name in the URL in this environment variable (for pg-boss)")
       ->check(url_variable_fault)
@@ -81,7 +111,7 @@ Run declare_wrapper(CLI::App& app) {
   add_dsn_option(app, options->database.dsn);
   app.footer(
       "Exits with the worker's status. Connect as the worker's database role.\n\n"
-      "Example:\n  ql3 run -- node worker.js");
+      "Example:\n  ql3 run --no-freeze --stop-timeout 25s -- node worker.js");
   return [options] { return wrap_worker(*options); };
 }
 

@@ -1,95 +1,94 @@
 #include "cli/run/descendants.hpp"
 
-#include <cctype>
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <filesystem>
-#include <map>
 #include <set>
-#include <sstream>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "cli/run/processes.hpp"
 #include "client/base/process.hpp"
 
 namespace ql3::cli::wrapper {
 
 namespace {
 
-// Processes are named by their directories here: /proc may belong to an outer PID namespace.
-std::string own_proc_entry() {
-  std::error_code error;
-  return std::filesystem::read_symlink("/proc/self", error);
-}
-
-// Empty if the process is gone.
-std::string parent_proc_entry(const std::string& entry) {
-  const Descriptor file(open(("/proc/" + entry + "/stat").c_str(), O_RDONLY | O_CLOEXEC));
-  char buffer[256];
-  const ssize_t size = read(file.number(), buffer, sizeof buffer);
-  if (size <= 0) return {};
-  // The command name may contain spaces and parentheses.
-  const std::string_view line(buffer, static_cast<std::size_t>(size));
-  std::istringstream fields{std::string(line.substr(line.rfind(')') + 1))};
-  std::string state;
-  std::string parent;
-  fields >> state >> parent;
-  return parent;
-}
-
-// Parents come before their children.
-std::vector<std::string> descendant_proc_entries() {
-  std::map<std::string, std::vector<std::string>> children;
-  std::error_code error;
-  for (const auto& directory : std::filesystem::directory_iterator("/proc", error)) {
-    const std::string entry = directory.path().filename();
-    if (std::isdigit(static_cast<unsigned char>(entry.front())) == 0) continue;
-    const std::string parent = parent_proc_entry(entry);
-    if (!parent.empty()) children[parent].push_back(entry);
-  }
-  std::vector<std::string> found = {own_proc_entry()};
-  for (std::size_t at = 0; at < found.size(); ++at) {
-    if (const auto family = children.extract(found[at])) {
-      found.insert(found.end(), family.mapped().begin(), family.mapped().end());
-    }
-  }
-  found.erase(found.begin());
-  return found;
-}
-
-// True if the signal was sent or the process is gone.
-bool signal_proc_entry(const std::string& entry, int signal) {
+bool send_plain_signal(const std::string& name, int signal) {
   if (own_proc_entry() == std::to_string(getpid())) {
-    return kill(std::stoi(entry), signal) == 0 || errno == ESRCH;
+    return kill(std::stoi(name), signal) == 0 || errno == ESRCH;
   }
-  const Descriptor process(open(("/proc/" + entry).c_str(), O_RDONLY | O_CLOEXEC));
+  const Descriptor process(open(("/proc/" + name).c_str(), O_RDONLY | O_CLOEXEC));
   if (!process.open()) return errno == ENOENT || errno == ESRCH;
   return syscall(SYS_pidfd_send_signal, process.number(), signal, nullptr, 0) == 0 ||
          errno == ESRCH;
 }
 
+bool has_own_capability(unsigned capability) {
+  return ((proc_status_number("self", "CapEff", 16).value_or(0) >> capability) & 1U) != 0;
+}
+
 }  // namespace
 
+bool signal_proc_entry(const std::string& name, int signal) {
+  if (send_plain_signal(name, signal)) return true;
+  // A container may keep only CAP_SETUID, for an entrypoint that switches to the worker's user.
+  // Unlike seteuid(), the system call changes the user of this thread alone.
+  const auto worker_user = proc_status_number(name, "Uid");
+  const uid_t own_user = geteuid();
+  if (!worker_user || syscall(SYS_setresuid, -1, *worker_user, -1) != 0) return false;
+  const bool sent = send_plain_signal(name, signal);
+  syscall(SYS_setresuid, -1, own_user, -1);
+  return sent;
+}
+
+bool signal_child(pid_t child, int signal) {
+  if (kill(child, signal) == 0 || errno == ESRCH) return true;
+  return own_proc_entry() == std::to_string(getpid()) &&
+         signal_proc_entry(std::to_string(child), signal);
+}
+
 void signal_descendants(int signal) {
-  for (const std::string& entry : descendant_proc_entries()) signal_proc_entry(entry, signal);
+  for (const ProcessEntry& entry : descendant_proc_entries()) signal_proc_entry(entry.name, signal);
 }
 
 bool stop_descendants() {
   std::set<std::string> stopped;
   for (bool found_new = true; found_new;) {
     found_new = false;
-    for (const std::string& entry : descendant_proc_entries()) {
-      if (!stopped.insert(entry).second) continue;
+    for (const ProcessEntry& entry : descendant_proc_entries()) {
+      if (!stopped.insert(entry.name).second) continue;
       found_new = true;
-      if (!signal_proc_entry(entry, SIGSTOP)) return false;
+      if (!signal_proc_entry(entry.name, SIGSTOP)) return false;
     }
   }
   return true;
+}
+
+bool all_descendants_ignore(int signal) {
+  const std::vector<ProcessEntry> entries = descendant_proc_entries();
+  return !entries.empty() && std::ranges::all_of(entries, [signal](const ProcessEntry& entry) {
+    const std::uint64_t ignored = proc_status_number(entry.name, "SigIgn", 16).value_or(0);
+    return entry.ended || ((ignored >> (signal - 1)) & 1U) != 0;
+  });
+}
+
+std::string obstacle_to_freezing() {
+  if (own_proc_entry().empty()) return "/proc is not mounted";
+  if (has_own_capability(CAP_KILL)) return {};
+  // The switch can come at any time, also after the last renewal before a partition.
+  if (has_own_capability(CAP_SETUID)) {
+    return "it can switch to another user, and ql3 run lacks CAP_KILL";
+  }
+  // This saves the scan, because no program can then change the user.
+  if (proc_status_number("self", "NoNewPrivs") == 1U) return {};
+  const bool reachable = std::ranges::all_of(
+      descendant_proc_entries(),
+      [](const ProcessEntry& entry) { return entry.ended || send_plain_signal(entry.name, 0); });
+  return reachable ? "" : "one of its processes runs as another user";
 }
 
 }  // namespace ql3::cli::wrapper

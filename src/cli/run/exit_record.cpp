@@ -11,6 +11,9 @@
 #include <unistd.h>
 
 #include "cli/log.hpp"
+#include "cli/run/processes.hpp"
+#include "cli/run/server_response.hpp"
+#include "cli/run/survivors.hpp"
 #include "cli/run/system.hpp"
 #include "client/store_error.hpp"
 
@@ -18,18 +21,21 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
-enum class ExitProgress { unrecorded, unreleased, complete };
+constexpr std::chrono::seconds usual_exit_wait{5};
+constexpr std::chrono::seconds outage_exit_wait{30};
 
-ExitProgress record_exit_in(const std::string& table, const Launch& launch, Registry& registry,
+enum class ExitProgress { rejected, unrecorded, unreleased, complete };
+
+ExitProgress record_exit_in(const std::string& table, const Incarnation& ended, Registry& registry,
                             int wait_status) {
   ExitProgress progress = ExitProgress::unrecorded;
   try {
     // The worker may have claimed jobs before the wrapper could register.
-    registry.enroll(table);
-    registry.record_exit(table, wait_status);
+    registry.enroll(table, ended);
+    registry.record_exit(table, ended, wait_status);
     progress = ExitProgress::unreleased;
     const std::vector<std::string> waiting = registry.release(table);
-    if (std::ranges::find(waiting, launch.tag) == waiting.end()) progress = ExitProgress::complete;
+    if (std::ranges::find(waiting, ended.tag) == waiting.end()) progress = ExitProgress::complete;
   } catch (const StoreError& error) {
     // A schema that this role cannot use holds none of its jobs.
     if (error.code() == StoreCode::denied) progress = ExitProgress::complete;
@@ -37,43 +43,100 @@ ExitProgress record_exit_in(const std::string& table, const Launch& launch, Regi
   return progress;
 }
 
-ExitProgress record_exit_everywhere(const Launch& launch, Registry& registry, int wait_status) {
+ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status) {
   try {
     ExitProgress least = ExitProgress::complete;
     for (const auto& [table, trusted] : registry.tables()) {
-      if (trusted) least = std::min(least, record_exit_in(table, launch, registry, wait_status));
+      if (trusted) least = std::min(least, record_exit_in(table, ended, registry, wait_status));
     }
     return least;
+  } catch (const StoreError& error) {
+    return is_rejected_login(error) ? ExitProgress::rejected : ExitProgress::unrecorded;
+  }
+}
+
+// "pm2 start" passes the worker's environment to a daemon, and exits while that worker lives on.
+bool was_handed_over(const Incarnation& self) {
+  const auto keeper = read_proc_entry("self");
+  if (!keeper || !has_tagged_process(self.tag, keeper->started)) return false;
+  log::warn(
+      "the worker is unprotected: the command passed it to a process outside of ql3 run; put "
+      "ql3 run inside the process manager, directly in front of the worker");
+  return true;
+}
+
+// The lease must not expire either, because nothing will freeze that worker.
+ExitProgress give_up_leases(Registry& registry) {
+  try {
+    for (const auto& [table, trusted] : registry.tables()) {
+      if (trusted) registry.renew(table, false);
+    }
   } catch (const StoreError&) {
     return ExitProgress::unrecorded;
+  }
+  return ExitProgress::complete;
+}
+
+void wait_out_outage(const std::future<void>& recording, const WorkerEnd& end) {
+  // The signal that ended the worker does not count.
+  end.take_stop_signal();
+  log::warn("the database is unavailable; waiting up to {} to record the worker's exit",
+            ql3::to_text(Milliseconds(outage_exit_wait)));
+  const Clock::Time latest = BootClock::now() + outage_exit_wait - usual_exit_wait;
+  while (BootClock::now() < latest && !end.take_stop_signal()) {
+    if (recording.wait_for(Milliseconds(50)) == std::future_status::ready) return;
   }
 }
 
 }  // namespace
 
-void record_and_exit(const Launch& launch, Registry& registry, int wait_status,
-                     const std::function<bool()>& acquire) {
+void record_and_exit(const Launch& launch, Registry& registry, const StateFile& state,
+                     const WorkerEnd& end) {
+  const bool handed_over = was_handed_over(launch.self);
+  if (handed_over) state.remove();
+  const bool is_kept = !handed_over && state.note_exit(end.wait_status);
+
   std::atomic<ExitProgress> progress = ExitProgress::unrecorded;
-  // On a thread, because connecting and resolving a host name cannot be interrupted.
-  const std::future<void> recording = std::async(std::launch::async, [&] {
-    const bool retry = acquire();
+  // Connecting and resolving a host name cannot be interrupted, so this runs on a thread.
+  const auto record = [&] {
+    const bool retry = end.acquire();
     for (Milliseconds delay(10);; delay = std::min(delay * 2, Milliseconds(250))) {
-      progress = record_exit_everywhere(launch, registry, wait_status);
-      if (progress == ExitProgress::complete) break;
+      progress = handed_over ? give_up_leases(registry)
+                             : record_exit_everywhere(launch.self, registry, end.wait_status);
+      if (progress == ExitProgress::complete || progress == ExitProgress::rejected) break;
       if (progress == ExitProgress::unrecorded && !retry) break;
       std::this_thread::sleep_for(delay);
     }
     registry.disconnect();
-  });
-  recording.wait_for(std::chrono::seconds(5));
-  if (progress == ExitProgress::unrecorded) {
-    log::warn("could not record the exit of {}: the database or its table is unavailable",
-              launch.tag);
-  } else if (progress == ExitProgress::unreleased) {
-    log::warn("sessions of {} may still be active; another wrapper will release its jobs",
-              launch.tag);
+  };
+  const std::future<void> recording = std::async(std::launch::async, record);
+  const bool is_busy = recording.wait_for(usual_exit_wait) != std::future_status::ready;
+  if (is_busy && progress == ExitProgress::unrecorded && (!is_kept || end.was_stopped)) {
+    wait_out_outage(recording, end);
   }
-  _exit(shell_status(wait_status));
+
+  if (progress >= ExitProgress::unreleased) {
+    state.remove();
+  } else {
+    log::warn("could not record the exit of {}: {}{}", launch.self.tag,
+              progress == ExitProgress::rejected ? "the login was rejected"
+                                                 : "the database or its table is unavailable",
+              is_kept ? "; the next wrapper with this --state will record it" : "");
+  }
+  if (progress == ExitProgress::unreleased) {
+    log::warn("sessions of {} may still be active; another wrapper will release its jobs",
+              launch.self.tag);
+  }
+  _exit(shell_status(end.wait_status));
+}
+
+void record_predecessors(const Launch& launch, Registry& registry) {
+  if (launch.state_directory.empty()) return;
+  for (const auto& [ended, wait_status, file] : ended_predecessors(launch)) {
+    if (record_exit_everywhere(ended, registry, wait_status) < ExitProgress::unreleased) return;
+    log::info("recorded the exit of {}, which was left in {}", ended.tag, launch.state_directory);
+    unlink(file.c_str());
+  }
 }
 
 }  // namespace ql3::cli::wrapper

@@ -1,17 +1,30 @@
-// The last step of a wrapper: recording that the worker's whole process tree has ended.
+// Recording that a worker's whole process tree has ended.
 #pragma once
 
 #include <functional>
 
 #include "cli/run/launch.hpp"
 #include "cli/run/registry.hpp"
+#include "cli/run/state_file.hpp"
 
 namespace ql3::cli::wrapper {
 
-// Records the exit, releases the incarnation, and exits with the worker's status within 5 s.
-// `acquire` waits until no other thread uses `registry`, and returns whether errors are worth
-// a retry. REQUIRES: every descendant was reaped.
-[[noreturn]] void record_and_exit(const Launch& launch, Registry& registry, int wait_status,
-                                  const std::function<bool()>& acquire);
+struct WorkerEnd {
+  int wait_status;
+  bool was_stopped;  // by a stop signal, so that no successor may follow
+  // Waits until no other thread uses the registry, and returns whether errors are worth a retry.
+  std::function<bool()> acquire;
+  // Whether a stop signal has arrived since the last call.
+  std::function<bool()> take_stop_signal;
+};
+
+// The last step of a wrapper. Records the exit, releases the incarnation, and exits with the
+// worker's status. It waits 5 s for the database, and 30 s if the record would otherwise be lost.
+// REQUIRES: every descendant was reaped.
+[[noreturn]] void record_and_exit(const Launch& launch, Registry& registry, const StateFile& state,
+                                  const WorkerEnd& end);
+
+// Records the exits that other wrappers have left in the directory of --state. Throws StoreError.
+void record_predecessors(const Launch& launch, Registry& registry);
 
 }  // namespace ql3::cli::wrapper

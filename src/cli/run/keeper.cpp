@@ -1,14 +1,17 @@
 #include "cli/run/keeper.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <cstring>
 #include <exception>
 #include <iterator>
 #include <optional>
 #include <stop_token>
 #include <string_view>
 #include <thread>
+#include <tuple>
 
 #include <poll.h>
 #include <sys/prctl.h>
@@ -18,9 +21,12 @@
 
 #include "cli/log.hpp"
 #include "cli/run/exit_record.hpp"
+#include "cli/run/gradual_resume.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/registry.hpp"
 #include "cli/run/renewer.hpp"
+#include "cli/run/shutdown.hpp"
+#include "cli/run/signal_relay.hpp"
 #include "cli/run/system.hpp"
 #include "cli/run/worker_tree.hpp"
 
@@ -37,48 +43,84 @@ Descriptor keeper_signals() {
   return Descriptor(checked(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK), "signalfd"));
 }
 
+// "pkill ql3" must signal only the outer process, or it would pass for a signal to every process.
+// The worker's command stays in the title, because "pkill -f" for it does signal every process.
+void retitle_keeper() {
+  constexpr std::string_view title = "keeper";
+  prctl(PR_SET_NAME, title.data());
+  char* const words = program_invocation_name;
+  std::size_t length = std::strlen(words);
+  if (std::string_view(words + length + 1) == "run") length += std::strlen(" run");
+  std::fill_n(words, length, ' ');
+  title.copy(words, length);
+}
+
+bool is_job_control(int signal) {
+  return signal == SIGCONT || signal == SIGTSTP || signal == SIGTTIN || signal == SIGTTOU;
+}
+
 class Keeper {
  public:
-  Keeper(const Launch& launch, const Inherited& inherited, int from_outer)
+  Keeper(const Launch& launch, const Inherited& inherited, const StateFile& state, int from_outer)
       : launch_(launch),
+        state_(state),
         from_outer_(from_outer),
         tree_(launch, inherited),
-        lease_(launch.watchdog_delay()) {}
+        lease_(launch.watchdog_delay()),
+        registry_(launch),
+        renewer_(launch, registry_, lease_) {
+    retitle_keeper();
+    renewal_ = std::jthread([this](const std::stop_token& stop) { renewer_.run(stop); });
+  }
 
   [[noreturn]] void run() {
-    Registry registry(launch_);
-    Renewer renewer(launch_, registry, lease_);
-    std::jthread renewal([&](const std::stop_token& stop) { renewer.run(stop); });
     while (tree_.reap()) wait(step());
     lease_.set_watchdog(false);
-    record_and_exit(launch_, registry, tree_.status().value_or(SIGKILL), [&] {
-      renewal.request_stop();
-      renewal.join();
-      return renewer.registered();
-    });
+    const auto acquire = [this] {
+      renewal_.request_stop();
+      renewal_.join();
+      return renewer_.registered();
+    };
+    record_and_exit(launch_, registry_, state_,
+                    {tree_.status().value_or(SIGKILL), shutdown_.requested(), acquire,
+                     [this] { return take_stop_signal(); }});
   }
 
  private:
   enum class Phase { running, frozen, killed };
 
-  // Brings the tree in line with the lease. Returns when to do that again at the latest.
+  // Brings the tree in line with the signals and the lease. Returns when to do that again at the
+  // latest.
   std::optional<Clock::Time> step() {
     const Lease::State lease = lease_.state();
     if (!lease.lost.empty()) kill(lease.lost);
-    if (tree_.status()) end_remaining_processes();
+    relay_due_signals();
+    const Shutdown::Step ending = phase_ == Phase::killed ? Shutdown::Step{} : shutdown_.step();
+    if (!ending.reason_to_kill.empty()) kill(ending.reason_to_kill);
+    std::optional<Clock::Time> next;
+    if (phase_ != Phase::killed) next = enforce(lease);
     if (phase_ == Phase::killed) {
       // A process may have forked while it was being killed.
       tree_.kill();
       return BootClock::now() + Milliseconds(100);
     }
+    return earliest_time(next, earliest_time(ending.next, relay_.next()));
+  }
+
+  std::optional<Clock::Time> enforce(const Lease::State& lease) {
     if (lease.end && BootClock::now() >= *lease.end) {
-      freeze(lease.failure.empty() ? std::string_view("no response") : lease.failure);
-      return BootClock::now() + launch_.watchdog_delay();
+      freeze(lease.failure.cause.empty() ? std::string_view("no response") : lease.failure.cause);
+      return earliest_time(end_deadlock(lease.failure),
+                           BootClock::now() + launch_.watchdog_delay());
     }
     if (phase_ == Phase::frozen) resume(lease.end ? "its lease was renewed" : "it has no lease");
+    if (resuming_ && resuming_->step()) {
+      return earliest_time(lease.end, BootClock::now() + Milliseconds(100));
+    }
+    finish_resuming();
     if (!tree_.started()) {
       if (!lease.attempted && !lease.end) {
-        const Clock::Time latest = launch_.started + registration_wait;
+        const Clock::Time latest = launch_.self.started + registration_wait;
         if (BootClock::now() < latest) return latest;
         log::warn(
             "the worker is unprotected until it is registered: the database is not responding");
@@ -90,22 +132,32 @@ class Keeper {
     return lease.end;
   }
 
-  // On SIGTERM, `npm start` exits at once and leaves the real worker running. That worker gets the
-  // signal too, and the time to finish its jobs.
-  void end_remaining_processes() {
-    if (shutdown_signal_ == 0) {
-      kill("its command has exited and left other processes behind");
-    } else if (!draining_) {
-      draining_ = true;
-      tree_.forward(shutdown_signal_);
+  // A frozen worker keeps its pooled connections, its connection slots and its old password. It
+  // cannot resume without a lease, so only its end lets the platform start one that works.
+  std::optional<Clock::Time> end_deadlock(const Lease::Failure& failure) {
+    if (!failure.refused_since) return std::nullopt;
+    const Clock::Time latest = *failure.refused_since + launch_.refusal_limit();
+    if (BootClock::now() >= latest) {
+      kill(fmt::format(
+          "it is frozen, and the server or pooler responds but has let no renewal through for {} "
+          "({}); {}, or pass --no-freeze",
+          ql3::to_text(launch_.refusal_limit()), failure.cause, failure.remedy));
     }
+    return latest;
   }
 
   // Repeated while frozen, because another process can send SIGCONT.
   void freeze(std::string_view failure) {
-    if (!tree_.freeze()) return kill("its lease has lapsed, and a process cannot be frozen");
+    resuming_.reset();
+    if (!tree_.freeze()) {
+      kill("its lease has lapsed, and a process cannot be frozen");
+      // Such a process cannot be killed either, except by the kernel when PID 1 exits.
+      if (launch_.self.pid == 1) _exit(shell_status(SIGKILL));
+      return;
+    }
     if (phase_ == Phase::frozen) return;
     phase_ = Phase::frozen;
+    frozen_at_ = BootClock::now();
     lease_.set_watchdog(false);
     log::warn("freezing the worker: its lease was not renewed within {} ({})",
               ql3::to_text(launch_.lease), failure);
@@ -113,13 +165,21 @@ class Keeper {
 
   void resume(std::string_view reason) {
     lease_.set_watchdog(true);
-    tree_.resume();
+    // A heartbeat interval that is longer than the freeze has not been missed.
+    const Clock::Time now = BootClock::now();
+    resuming_.emplace(now + std::min<Clock::Length>(now - frozen_at_, launch_.lease));
     phase_ = Phase::running;
     log::warn("resuming the worker: {}", reason);
   }
 
+  void finish_resuming() {
+    if (resuming_) tree_.resume();
+    resuming_.reset();
+  }
+
   void kill(std::string_view reason) {
     if (phase_ == Phase::killed) return;
+    resuming_.reset();
     tree_.kill();
     phase_ = Phase::killed;
     lease_.set_watchdog(false);
@@ -137,11 +197,11 @@ class Keeper {
     poll(events, std::size(events), -1);
     if (events[0].revents != 0) read_from_outer();
 
-    // A service manager may signal every process at once. Only the outer process's copy is
-    // forwarded, but the command can exit before that one arrives.
     signalfd_siginfo received{};
     while (read(signals_.number(), &received, sizeof received) > 0) {
-      if (received.ssi_signo == SIGTERM) shutdown_signal_ = SIGTERM;
+      if (received.ssi_code != SI_USER && received.ssi_code != SI_QUEUE) continue;
+      relay_.receive_directly(static_cast<int>(received.ssi_signo), BootClock::now());
+      note_signal(static_cast<int>(received.ssi_signo));
     }
   }
 
@@ -151,34 +211,76 @@ class Keeper {
       from_outer_ = -1;
       return kill("the outer process of ql3 run has died");
     }
-    if (signal == SIGTERM || signal == SIGINT) {
-      shutdown_signal_ = signal;
-      if (phase_ == Phase::frozen) return kill("it was told to shut down while frozen");
+    note_signal(signal);
+    if (!is_job_control(signal)) {
+      relay_.receive_from_outer(signal, BootClock::now());
+    } else if (signal != SIGCONT || phase_ == Phase::running) {
+      tree_.forward(signal);
     }
-    if (signal != SIGCONT || phase_ == Phase::running) tree_.forward(signal);
+  }
+
+  void note_signal(int signal) {
+    if (!Shutdown::is_stop_signal(signal)) return;
+    shutdown_.request(signal);
+    if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
+    finish_resuming();
+  }
+
+  void relay_due_signals() {
+    while (const auto due = relay_.take(BootClock::now())) {
+      const bool command_ended = tree_.status().has_value();
+      if (!due->reached_every_process) tree_.forward(due->signal);
+      if (Shutdown::is_stop_signal(due->signal)) {
+        shutdown_.delivered(due->reached_every_process || command_ended);
+      }
+    }
+  }
+
+  // Whether the outer process has relayed a stop signal since the last call, or has died.
+  bool take_stop_signal() const {
+    bool found = false;
+    for (pollfd event{from_outer_, POLLIN, 0}; poll(&event, 1, 0) > 0;) {
+      unsigned char signal = 0;
+      if (read(from_outer_, &signal, 1) != 1) return true;
+      found = found || Shutdown::is_stop_signal(signal);
+    }
+    return found || from_outer_ < 0;
   }
 
   const Launch& launch_;
+  const StateFile& state_;
   int from_outer_;
   WorkerTree tree_;
   Lease lease_;
   Descriptor signals_ = keeper_signals();
   Descriptor timer_{checked(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC), "timerfd_create")};
+  SignalRelay relay_;
+  Shutdown shutdown_{launch_, tree_, lease_};
   Phase phase_ = Phase::running;
-  int shutdown_signal_ = 0;
-  bool draining_ = false;
+  Clock::Time frozen_at_;
+  std::optional<GradualResume> resuming_;
+  Registry registry_;
+  Renewer renewer_;
+  std::jthread renewal_;
 };
 
 }  // namespace
 
-void run_keeper(const Launch& launch, const Inherited& inherited, int from_outer) {
+void run_keeper(const Launch& launch, const Inherited& inherited, const StateFile& state,
+                KeeperPipes pipes) {
+  std::optional<Keeper> keeper;
   try {
     checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
     // Job control and signals to the outer process's group must not stop renewals.
     checked(setpgid(0, 0), "setpgid");
-    Keeper(launch, inherited, from_outer).run();
+    keeper.emplace(launch, inherited, state, pipes.signals);
+    keeper->run();
   } catch (const std::exception& error) {
-    log::error("cannot run the worker: {}", error.what());
+    if (keeper) {
+      log::error("cannot run the worker: {}", error.what());
+    } else {
+      std::ignore = write(pipes.setup_failure, error.what(), std::strlen(error.what()));
+    }
   }
   // Dying of a signal makes the outer process clean up.
   raise(SIGKILL);

@@ -3,12 +3,18 @@
 
 #include "cli/run/inherited.hpp"
 #include "cli/run/launch.hpp"
+#include "cli/run/state_file.hpp"
 
 namespace ql3::cli::wrapper {
 
-// `from_outer` is a pipe with one byte for each signal to forward; it closes when the outer process
-// dies. The keeper exits normally only after it has reaped the whole tree.
+struct KeeperPipes {
+  int signals;        // one byte for each signal to forward; closes when the outer process dies
+  int setup_failure;  // why the keeper died before it could start the worker
+};
+
+// The keeper exits normally only after it has reaped the whole tree.
 // REQUIRES: all signals are blocked.
-[[noreturn]] void run_keeper(const Launch& launch, const Inherited& inherited, int from_outer);
+[[noreturn]] void run_keeper(const Launch& launch, const Inherited& inherited,
+                             const StateFile& state, KeeperPipes pipes);
 
 }  // namespace ql3::cli::wrapper

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <sys/types.h>
@@ -16,6 +17,14 @@
 
 namespace ql3::cli::wrapper {
 
+// One start of a wrapped worker.
+struct Incarnation {
+  std::string tag;
+  std::string host;
+  pid_t pid = 0;  // of the outer process
+  Clock::Time started;
+};
+
 struct Launch {
   std::vector<std::string> command;
   std::map<std::string, std::string> environment;  // set for the worker only
@@ -24,15 +33,24 @@ struct Launch {
   Milliseconds lease = std::chrono::seconds(30);
   bool no_freeze = false;
   bool trust_pooler = false;
+  Milliseconds stop_timeout{0};  // zero: none
+  std::string state_directory;   // empty: none
 
-  std::string tag;
-  pid_t pid = 0;  // of the outer process
-  Clock::Time started;
+  Incarnation self;
 
   Milliseconds renewal_interval() const { return lease / 6; }
   // From the end of the lease to the watchdog. The database expires a lease after lease / 2, and
   // overlooks a step of its clock of up to lease / 3.
   Milliseconds watchdog_delay() const { return lease / 6; }
+  // How long a frozen worker waits for a server that responds. The rest of two leases is for
+  // noticing that, and for recording the exit.
+  Milliseconds refusal_limit() const { return lease * 3 / 2; }
 };
+
+// Replaces this process. If that fails, it exits with 126 or 127, as a shell does.
+[[noreturn]] void execute_command(std::vector<std::string> command);
+
+// Warns, and replaces this process with a worker that has no tag.
+[[noreturn]] void execute_unprotected(const Launch& launch, std::string_view reason);
 
 }  // namespace ql3::cli::wrapper

@@ -38,7 +38,7 @@ void Lease::set_end(std::optional<Clock::Time> end) {
   eventfd_write(changes(), 1);
 }
 
-void Lease::finish_attempt(std::string failure) {
+void Lease::finish_attempt(Failure failure) {
   const std::lock_guard lock(mutex_);
   state_.attempted = true;
   state_.failure = std::move(failure);
@@ -54,6 +54,23 @@ void Lease::lose(std::string reason) {
 bool Lease::is_lost() {
   const std::lock_guard lock(mutex_);
   return !state_.lost.empty();
+}
+
+std::optional<Clock::Time> Lease::await_tagged_session(Clock::Time since) {
+  const std::lock_guard lock(mutex_);
+  session_awaited_since_ = since;
+  return session_found_ ? std::nullopt : session_absent_until_;
+}
+
+bool Lease::is_tagged_session_awaited() {
+  const std::lock_guard lock(mutex_);
+  return !session_found_ && session_awaited_since_ && BootClock::now() >= *session_awaited_since_;
+}
+
+void Lease::report_tagged_session(bool found) {
+  const std::lock_guard lock(mutex_);
+  session_found_ = found;
+  session_absent_until_ = BootClock::now();
 }
 
 void Lease::set_watchdog(bool on) {

@@ -14,11 +14,19 @@ namespace ql3::cli::wrapper {
 // The renewal thread writes it, and the keeper's main thread acts on it. No method waits for I/O.
 class Lease {
  public:
+  // Of the last round of renewals. All members are empty if it succeeded.
+  struct Failure {
+    std::string cause;
+    // Since then, the lease has been over and the server has responded without renewing it.
+    std::optional<Clock::Time> refused_since;
+    std::string remedy;
+  };
+
   struct State {
     std::optional<Clock::Time> end;  // nothing: there is no lease to enforce
     bool attempted = false;          // the first attempt to register is over
-    std::string failure;             // why the last renewal failed, if it did
-    std::string lost;                // if not empty, why the worker must be killed
+    Failure failure;
+    std::string lost;  // if not empty, why the worker must be killed
   };
 
   explicit Lease(Clock::Length watchdog_delay);
@@ -28,9 +36,15 @@ class Lease {
 
   // The watchdog follows before this returns.
   void set_end(std::optional<Clock::Time> end);
-  void finish_attempt(std::string failure);
+  void finish_attempt(Failure failure);
   void lose(std::string reason);
   bool is_lost();
+
+  // Asks the renewal thread to look for a session with the tag from `since` on. Returns the time up
+  // to which there was none; nothing before the first check, and once there was one.
+  std::optional<Clock::Time> await_tagged_session(Clock::Time since);
+  bool is_tagged_session_awaited();
+  void report_tagged_session(bool found);
 
   // The watchdog kills this process with SIGKILL some time after the end of the lease, even if the
   // process is stopped. Turn it off only while the worker cannot run.
@@ -45,6 +59,9 @@ class Lease {
 
   std::mutex mutex_;
   State state_;
+  std::optional<Clock::Time> session_awaited_since_;
+  std::optional<Clock::Time> session_absent_until_;
+  bool session_found_ = false;
   Clock::Length watchdog_delay_;
   bool watchdog_on_ = true;
   timer_t watchdog_{};

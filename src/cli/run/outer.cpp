@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <thread>
 #include <tuple>
 
@@ -16,6 +17,7 @@
 #include "cli/run/inherited.hpp"
 #include "cli/run/keeper.hpp"
 #include "cli/run/registry.hpp"
+#include "cli/run/state_file.hpp"
 #include "cli/run/system.hpp"
 #include "client/base/process.hpp"
 
@@ -78,27 +80,61 @@ void take_back_terminal() {
   }
 }
 
+bool take_own_stop_signal() {
+  sigset_t stops;
+  sigemptyset(&stops);
+  sigaddset(&stops, SIGTERM);
+  sigaddset(&stops, SIGINT);
+  const timespec at_once{};
+  return sigtimedwait(&stops, nullptr, &at_once) > 0;
+}
+
+// Sandboxes and emulators, such as QEMU's user mode, lack some of the system calls.
+[[noreturn]] void start_without_keeper(const Launch& launch, const Inherited& inherited,
+                                       const StateFile& state, std::string_view failure) {
+  state.remove();
+  prctl(PR_SET_CHILD_SUBREAPER, 0);
+  std::signal(SIGCHLD, inherited.child_handler);
+  sigprocmask(SIG_SETMASK, &inherited.signal_mask, nullptr);
+  execute_unprotected(launch,
+                      fmt::format("this system refuses a call that it needs ({})", failure));
+}
+
+// The read end of `signals` stays open here too, so that writing never raises SIGPIPE.
+pid_t fork_keeper(const Launch& launch, const Inherited& inherited, const StateFile& state,
+                  Pipe& signals, Pipe& failure) {
+  checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
+  signals = Pipe::make();
+  failure = Pipe::make();
+  checked(fcntl(signals.write_end.number(), F_SETFL, O_NONBLOCK), "fcntl(O_NONBLOCK)");
+  const pid_t keeper = checked(fork(), "fork");
+  if (keeper == 0) {
+    unsetenv("PGAPPNAME");
+    signals.write_end.close();
+    run_keeper(launch, inherited, state, {signals.read_end.number(), failure.write_end.number()});
+  }
+  failure.write_end.close();
+  return keeper;
+}
+
 }  // namespace
 
 int run_outer(const Launch& launch) {
-  // Rejects a malformed connection string before anything starts. It does not connect yet.
-  Registry registry(launch);
-
   Inherited inherited{};
   sigset_t all;
   sigfillset(&all);
   sigprocmask(SIG_SETMASK, &all, &inherited.signal_mask);
   inherited.child_handler = std::signal(SIGCHLD, SIG_DFL);
   inherited.process_group = getpgrp();
-  checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
 
-  // The read end stays open here too, so that writing never raises SIGPIPE.
-  Pipe relay = Pipe::make();
-  checked(fcntl(relay.write_end.number(), F_SETFL, O_NONBLOCK), "fcntl(O_NONBLOCK)");
-  const pid_t keeper = checked(fork(), "fork");
-  if (keeper == 0) {
-    relay.write_end.close();
-    run_keeper(launch, inherited, relay.read_end.number());
+  const StateFile state(launch);
+  Pipe relay;
+  Pipe failure;
+  pid_t keeper = 0;
+  try {
+    keeper = fork_keeper(launch, inherited, state, relay, failure);
+  } catch (const std::system_error& error) {
+    start_without_keeper(launch, inherited, state, error.what());
   }
 
   const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all);
@@ -108,10 +144,16 @@ int run_outer(const Launch& launch) {
   }
   kill_and_reap_orphans();
   take_back_terminal();
+  if (const std::string why = read_to_end(failure.read_end.number()).value_or(""); !why.empty()) {
+    start_without_keeper(launch, inherited, state, why);
+  }
   log::warn(
       "killing the worker: the keeper process of ql3 run died of signal {}{}", WTERMSIG(status),
       WTERMSIG(status) == SIGKILL ? " (it was killed, or paused for longer than the lease)" : "");
-  record_and_exit(launch, registry, SIGKILL, [] { return true; });
+  unsetenv("PGAPPNAME");
+  Registry registry(launch);
+  record_and_exit(launch, registry, state,
+                  {SIGKILL, false, [] { return true; }, take_own_stop_signal});
 }
 
 }  // namespace ql3::cli::wrapper

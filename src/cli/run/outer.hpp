@@ -6,7 +6,8 @@
 
 namespace ql3::cli::wrapper {
 
-// Returns the worker's exit status. REQUIRES: this process has only one thread.
+// Returns the worker's exit status. REQUIRES: this process has only one thread, and the connection
+// string is valid.
 int run_outer(const Launch& launch);
 
 }  // namespace ql3::cli::wrapper

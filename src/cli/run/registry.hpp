@@ -20,6 +20,21 @@ struct IncarnationTable {
 
 enum class Renewed { yes, release_due, ended, missing };
 
+// How the wrapper's own connection reaches the server.
+enum class Route {
+  direct,
+  pooled,
+  renamed  // through a pooler that replaces application_name, as Supavisor does
+};
+
+// Which sessions exist.
+struct TaggedSessions {
+  bool tagged;         // with the tag, the wrapper's role and its database
+  bool other_address;  // such a session, from another address and without a pooler's suffix
+  bool other_login;    // with the tag, but another role or database
+  bool untagged;       // one that may be the worker's: same role and address, and started later
+};
+
 // Every call is one statement without session state, can be repeated, and throws StoreError.
 // Thread rule: one thread at a time.
 class Registry {
@@ -27,13 +42,14 @@ class Registry {
   explicit Registry(const Launch& launch) : launch_(launch), connection_(launch.database) {}
 
   std::vector<IncarnationTable> tables();
-  // Returns whether this connection passes through a pooler.
-  bool enroll(const std::string& table);
-  Renewed renew(const std::string& table);
-  void record_exit(const std::string& table, int wait_status);
+  Route enroll(const std::string& table, const Incarnation& incarnation);
+  Renewed renew(const std::string& table, bool will_freeze);
+  void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Returns the tags that still wait for sessions to end.
   std::vector<std::string> release(const std::string& table);
   void prune(const std::string& table);
+  TaggedSessions sessions();
+  bool has_job(const std::string& table);
 
   void disconnect() { connection_.drop(); }
 
@@ -44,7 +60,7 @@ class Registry {
 
   const Launch& launch_;
   Connection connection_;
-  // Table OIDs. A later change of owners or roles must not stop renewals.
+  // Table OIDs. A later change of owners, roles or the schema's name must not stop renewals.
   std::set<std::int64_t> trusted_;
 };
 

@@ -3,26 +3,23 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <string>
 #include <tuple>
-#include <vector>
 
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
 #include "cli/run/descendants.hpp"
+#include "cli/run/survivors.hpp"
 #include "cli/run/system.hpp"
-#include "client/input/files.hpp"
 
 namespace ql3::cli::wrapper {
 
 namespace {
 
-[[noreturn]] void become_worker(Launch launch, const Inherited& inherited, Pipe& gate) {
+[[noreturn]] void become_worker(const Launch& launch, const Inherited& inherited, Pipe& gate) {
   // Covers a command that leaves its process group.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   std::signal(SIGCHLD, inherited.child_handler);
@@ -32,16 +29,8 @@ namespace {
   if (read(gate.read_end.number(), &go, 1) != 1) _exit(EXIT_FAILURE);
 
   for (const auto& [name, value] : launch.environment) setenv(name.c_str(), value.c_str(), 1);
-  std::vector<char*> arguments;
-  arguments.reserve(launch.command.size() + 1);
-  for (std::string& word : launch.command) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  execvp(launch.command.front().c_str(), arguments.data());
-  const int error = errno;
-  log::error("cannot execute \"{}\": {}", launch.command.front(), std::strerror(error));
-  const std::string problem = input::describe_script_problem(launch.command.front());
-  if (!problem.empty()) log::error("{}", problem);
-  _exit(error == ENOENT ? 127 : 126);
+  if (!launch.state_directory.empty()) mark_descendants(launch.self.tag);
+  execute_command(launch.command);
 }
 
 // Closing either end of this pipe makes the kernel send SIGKILL on behalf of the other end.
@@ -93,7 +82,7 @@ void WorkerTree::forward(int signal) const {
     hand_over_terminal();
     signal_group(signal);
   } else {
-    ::kill(command_, signal);
+    signal_child(command_, signal);
   }
 }
 

@@ -31,6 +31,9 @@ StoreError why_unreachable(std::string_view message) {
   constexpr StoreCode shutting_down = StoreCode::shutting_down;
   static constexpr std::string_view bad_string = "the connection string is not valid";
   static constexpr Known known[] = {
+      // With several hosts, a full primary matters more than the standby that was tried before it.
+      {"too many", exhausted, "the server has too many connections"},
+      {"remaining connection slots", exhausted, "the server has too many connections"},
       {"session is read-only", read_only, "no server is writable"},
       {"in hot standby mode", read_only, "no server is writable"},
       {"authentication failed", unreachable, "authentication failed"},
@@ -38,8 +41,6 @@ StoreError why_unreachable(std::string_view message) {
       {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
       {"starting up", shutting_down, "the server is starting up"},
       {"shutting down", shutting_down, "the server is shutting down"},
-      {"too many", exhausted, "the server has too many connections"},
-      {"remaining connection slots", exhausted, "the server has too many connections"},
       {"does not match host name", unreachable,
        "the server's certificate is for another host name"},
       {"does not support SSL", unreachable,

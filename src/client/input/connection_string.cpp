@@ -93,7 +93,8 @@ void check_url_address(LibpqSettings settings) {
   }
 }
 
-std::string translate_database_url(std::string_view url, const std::string& scheme) {
+std::string translate_database_url(std::string_view url, const std::string& scheme,
+                                   UnknownParameters unknown) {
   const UrlDialect dialect = dialect_of_scheme(scheme);
   if (const auto settings = parse_with_libpq(url)) {
     check_url_address(*settings);
@@ -107,7 +108,7 @@ std::string translate_database_url(std::string_view url, const std::string& sche
   const std::size_t question_mark = rest.find('?', at_sign == rest.npos ? 0 : at_sign);
   std::string translated = fmt::format("postgresql://{}", rest.substr(0, question_mark));
   if (question_mark != rest.npos) {
-    const std::string query = translate_url_query(rest.substr(question_mark + 1), dialect);
+    const std::string query = translate_url_query(rest.substr(question_mark + 1), dialect, unknown);
     if (!query.empty()) translated += "?" + query;
   }
   const auto settings = parse_with_libpq(translated);
@@ -155,12 +156,12 @@ std::string_view skip_conninfo_value(std::string_view text) {
 
 }  // namespace
 
-std::string to_libpq_dsn(std::string_view typed) {
+std::string to_libpq_dsn(std::string_view typed, UnknownParameters unknown) {
   if (typed.size() > 65'536) reject_connection_string("it exceeds 64 KiB");
   if (typed.find('\0') != typed.npos) reject_connection_string("it contains a NUL character");
   const std::string_view text = without_enclosing_quotes(trimmed(typed));
   if (const std::string scheme = database_url_scheme(text); !scheme.empty()) {
-    return translate_database_url(text, scheme);
+    return translate_database_url(text, scheme, unknown);
   }
   // Untrimmed first: the last value may end with an escaped space.
   if (parse_with_libpq(typed)) return std::string(typed);

@@ -46,6 +46,8 @@ constexpr std::string_view application_only_parameters[] = {
     "defaultRowFetchSize", "preferQueryMode",
     // Doctrine
     "serverVersion", "charset",
+    // Supabase's integration with Vercel, and its recipe for @vercel/postgres
+    "supa", "workaround",
     // Session settings that several drivers accept
     "search_path", "timezone", "statement_timeout", "lock_timeout",
     "idle_in_transaction_session_timeout"};
@@ -61,6 +63,14 @@ constexpr std::string_view libpq_sslmodes[] = {"disable", "allow",     "prefer",
 bool lists_parameter(std::span<const std::string_view> list, std::string_view name) {
   return std::any_of(list.begin(), list.end(),
                      [name](std::string_view entry) { return same_name(entry, name); });
+}
+
+bool may_affect_connection(std::string_view name) {
+  const std::string lower = lower_case(name);
+  const auto words = {"ssl", "tls", "cert", "encrypt", "secur", "trust", "verif", "host", "socket"};
+  return lists_parameter(untranslatable_parameters, name) || suggest_name(name, libpq_keywords()) ||
+         std::ranges::any_of(words,
+                             [&](const char* word) { return lower.find(word) != lower.npos; });
 }
 
 // Combines the parameters ssl, sslmode and sslaccept into one sslmode, whatever their order.
@@ -189,7 +199,8 @@ void reject_unknown_parameter(std::string_view name, bool follows_password) {
       "need percent-encoding in a URL, and single quotes in keyword=value form");
 }
 
-std::string translate_url_query(std::string_view query, UrlDialect dialect) {
+std::string translate_url_query(std::string_view query, UrlDialect dialect,
+                                UnknownParameters unknown) {
   std::vector<std::string> translated;
   UrlTlsSettings tls(dialect);
   bool follows_password = false;
@@ -206,10 +217,13 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect) {
       }
       translated.push_back(*keyword + "=" + libpq_query_value(value, dialect));
       follows_password = follows_password || keyword->ends_with("password");
-    } else if (!lists_parameter(application_only_parameters, name)) {
+    } else if (!lists_parameter(application_only_parameters, name) &&
+               (unknown == UnknownParameters::reject || follows_password ||
+                may_affect_connection(name))) {
       reject_unknown_parameter(name, follows_password || query.find('@') != query.npos);
     } else if (value.find_first_of("?;= ") != value.npos) {
       // Dropping "schema=public?sslmode=require" whole would drop the TLS requirement.
+      if (!lists_parameter(application_only_parameters, name)) reject_unknown_parameter(name, true);
       reject_connection_string(fmt::format(
           "the value of \"{}\" seems to contain another parameter; separate parameters with &",
           name));

@@ -10,8 +10,13 @@ namespace ql3::input {
 // The driver family that a URL's scheme implies. Families disagree on what ssl=true verifies.
 enum class UrlDialect { libpq, other };
 
+// What to do with a parameter that is on no list. Providers add their own, which the application's
+// driver ignores. One that may concern TLS or the choice of server is always rejected.
+enum class UnknownParameters { reject, ignore };
+
 // Translates the part after '?'. Values stay percent-encoded. Throws StoreError (invalid).
-std::string translate_url_query(std::string_view query, UrlDialect dialect);
+std::string translate_url_query(std::string_view query, UrlDialect dialect,
+                                UnknownParameters unknown);
 
 // The parameters that the linked libpq knows.
 const std::vector<std::string>& libpq_keywords();

@@ -13,12 +13,13 @@ class TcpProxy:
     """`black_hole()`: from now on no packet of the connections there are arrives, in silence.
     `deaf`: nor does one that asks for a new connection. `mute`: what comes is taken and acknowledged,
     and goes nowhere. `refuse`: connections are taken and closed at once. `passes`: so many messages still
-    get through, in either direction; the next one ends its connection, and so does each after it."""
+    get through, in either direction; the next one ends its connection, and so does each after it.
+    `rewrite`: a pair of byte strings; the first is replaced by the second."""
 
     def __init__(self, stage):
         self.move(stage)
         self.mute = self.refuse = False
-        self.passes = None
+        self.passes = self.rewrite = None
         self.accepted, self.clients = 0, []
         self.listener = socket.create_server(("127.0.0.1", 0), backlog=200)
         self.port = self.listener.getsockname()[1]
@@ -93,6 +94,8 @@ class TcpProxy:
                             self.passes -= 1
                             if self.passes < 0:
                                 return
+                        if self.rewrite:
+                            data = data.replace(*self.rewrite)
                         if not self.mute:
                             (server if ready is client else client).sendall(data)
         except OSError:

@@ -140,6 +140,22 @@ def install(session, schema="public"):
                  f"GRANT ALL ON {schema}.jobs TO PUBLIC;" + incarnation_sql(schema=schema))
 
 
+def require_password(server, role):
+    """From now on, this role must log in with its password."""
+    rules = Path(server.data, "pg_hba.conf")
+    rules.write_text(f"local all {role} md5\n" + rules.read_text(encoding="utf-8"), encoding="utf-8")
+    Session(dsn_of(server)).rows("SELECT pg_reload_conf()")
+
+    def is_required():
+        try:
+            Session(dsn_of(server, role))
+        except psycopg2.OperationalError:
+            return True
+        return False
+
+    until(is_required, "the new pg_hba.conf")
+
+
 def start_pooler(server, add_host, **options):
     place = tempfile.mkdtemp(dir=SCRATCH)
     pooler = Pooler(server.host, server.port, place, os.stat(server.data).st_uid, **options)

@@ -1,0 +1,22 @@
+// Proves from a state file whose lock is free that its wrapper's whole process tree is gone. A
+// wrong proof requeues a live job, so every doubt means no proof.
+#pragma once
+
+#include <string>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "client/base/process.hpp"
+
+namespace ql3::cli::wrapper {
+
+// Why no successor could use the lock on this file; empty if one can.
+std::string obstacle_to_proof(const Descriptor& file, const std::string& tag);
+
+// What the outer process stores in its file for proves_death().
+nlohmann::json place_of_proof(const Descriptor& file);
+
+// REQUIRES: the caller holds a lock on `file`, which contains `place`.
+bool proves_death(const nlohmann::json& place, const Descriptor& file, const std::string& tag);
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,36 @@
+// Reads the processes in /proc. They are named by their directories there, because /proc may
+// belong to an outer PID namespace.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ql3::cli::wrapper {
+
+struct ProcessEntry {
+  std::string name;
+  std::string parent;
+  std::uint64_t started = 0;  // in clock ticks since the boot
+  bool ended = false;         // a zombie without threads
+  bool forked = false;        // it has not executed a program since its fork
+};
+
+// Empty if /proc is not mounted.
+std::string own_proc_entry();
+
+// Nothing if the process is gone or hidden.
+std::optional<ProcessEntry> read_proc_entry(const std::string& name);
+std::vector<ProcessEntry> all_proc_entries();
+// Parents come before their children.
+std::vector<ProcessEntry> descendant_proc_entries();
+
+// The file /proc/NAME/FILE, or nothing if it cannot be read.
+std::optional<std::string> proc_entry_file(const std::string& name, std::string_view file);
+// The first number on a line of /proc/NAME/status, such as "SigIgn".
+std::optional<std::uint64_t> proc_status_number(const std::string& name, std::string_view label,
+                                                int base = 10);
+
+}  // namespace ql3::cli::wrapper

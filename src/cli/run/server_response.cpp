@@ -1,0 +1,69 @@
+#include "cli/run/server_response.hpp"
+
+#include <algorithm>
+#include <initializer_list>
+#include <memory>
+
+#include <libpq-fe.h>
+
+#include "client/input/connection_string.hpp"
+
+namespace ql3::cli::wrapper {
+
+namespace {
+
+// libpq has no SQLSTATE for a failed connection; these are the phrases of open_libpq().
+bool failure_mentions(const StoreError& error, std::initializer_list<std::string_view> phrases) {
+  const std::string_view message = error.what();
+  return std::ranges::any_of(
+      phrases, [&](std::string_view phrase) { return message.find(phrase) != message.npos; });
+}
+
+// True also if the server rejects the login. A pooler responds without a free server connection.
+bool responds_to_ping(const ConnectionOptions& database) {
+  const std::string dsn = input::to_libpq_dsn(database.dsn);
+  const char* const names[] = {"dbname", "connect_timeout", "target_session_attrs", nullptr};
+  const char* const values[] = {dsn.c_str(), "2", "any", nullptr};
+  return PQpingParams(names, values, 1) == PQPING_OK;
+}
+
+}  // namespace
+
+std::string connection_setting(const ConnectionOptions& database, std::string_view keyword) {
+  using Settings = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+  const std::string dsn = input::to_libpq_dsn(database.dsn);
+  const Settings sources[] = {{PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree},
+                              {PQconndefaults(), PQconninfoFree}};
+  for (const Settings& settings : sources) {
+    for (const PQconninfoOption* each = settings.get(); each && each->keyword; ++each) {
+      if (each->keyword == keyword && each->val != nullptr) return each->val;
+    }
+  }
+  return {};
+}
+
+bool is_rejected_login(const StoreError& error) {
+  return error.code() == StoreCode::unreachable &&
+         failure_mentions(
+             error, {"authentication", "password", "pg_hba.conf", "may not log in", "certificate"});
+}
+
+std::string remedy_unless_outage(const StoreError& error, const ConnectionOptions& database) {
+  // A failover passes through these states, and must kill no worker.
+  if (error.code() == StoreCode::read_only || error.code() == StoreCode::shutting_down) return {};
+  // RDS rotates managed passwords every week, and an IAM token lasts 15 minutes.
+  if (is_rejected_login(error)) return "restart the worker with current credentials";
+  if (error.code() == StoreCode::exhausted) {
+    return "leave the role one connection for each wrapper, by shrinking the worker's pool or "
+           "raising the limit";
+  }
+  if (!error.sqlstate().empty()) {
+    return "check the locks and privileges on the table of incarnations, and the pooler's log";
+  }
+  // With several hosts in the connection string, a standby responds while the primary is down.
+  if (connection_setting(database, "host").find(',') != std::string::npos) return {};
+  if (!responds_to_ping(database)) return {};
+  return "if a pool is full, give ql3 run a direct connection with --dsn or QL3_DSN";
+}
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,78 @@
+#include "cli/run/shutdown.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+
+#include <fmt/format.h>
+
+#include "cli/run/descendants.hpp"
+#include "cli/run/system.hpp"
+
+namespace ql3::cli::wrapper {
+
+bool Shutdown::is_stop_signal(int signal) { return signal == SIGTERM || signal == SIGINT; }
+
+void Shutdown::request(int signal) {
+  signal_ = signal;
+  if (!requested_at_) requested_at_ = BootClock::now();
+}
+
+void Shutdown::delivered(bool to_every_process) {
+  reach_ = to_every_process ? Reach::every_process : std::max(reach_, Reach::command);
+}
+
+Shutdown::Step Shutdown::step() {
+  const Clock::Time now = BootClock::now();
+  std::optional<Clock::Time> deadline;
+  if (requested_at_ && launch_.stop_timeout > Milliseconds(0)) {
+    deadline = *requested_at_ + launch_.stop_timeout;
+    if (now >= *deadline) {
+      return {fmt::format("it did not stop within {} (--stop-timeout)",
+                          ql3::to_text(launch_.stop_timeout)),
+              std::nullopt};
+    }
+  }
+  const std::optional<int> status = tree_.status();
+  Step result = status ? step_with_leftovers(now, *status) : Step{};
+  result.next = earliest_time(result.next, deadline);
+  return result;
+}
+
+Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status) {
+  if (!command_ended_at_) command_ended_at_ = now;
+  if (!requested()) {
+    // If every process is signalled, a launcher can exit before the wrapper's copy arrives.
+    const bool crashed = WIFSIGNALED(command_status) && !is_stop_signal(WTERMSIG(command_status));
+    const Clock::Time latest = *command_ended_at_ + SignalRelay::window;
+    if (!crashed && now < latest) return {{}, latest};
+    return {"its command has exited and left other processes behind", std::nullopt};
+  }
+
+  // On SIGTERM, `npm start` exits at once and leaves the real worker running. That worker gets the
+  // signal too, and the time to finish its jobs.
+  if (reach_ == Reach::command) {
+    tree_.forward(signal_);
+    reach_ = Reach::every_process;
+  }
+  // A program that an entrypoint started with "&" must not keep a dead worker's lease alive.
+  if (all_descendants_ignore(signal_)) {
+    return {"its command has exited, and the remaining processes ignore the stop signal",
+            std::nullopt};
+  }
+  // Nor must one that handles the signal and continues. Only a worker has a tagged session, but
+  // those of the command need a moment to end.
+  if (launch_.stop_timeout == Milliseconds(0)) {
+    const Clock::Time since = *command_ended_at_ + std::chrono::milliseconds(500);
+    const auto absent_until = lease_.await_tagged_session(since);
+    if (absent_until && *absent_until >= since + 2 * launch_.lease) {
+      return {
+          "its command has exited, and no remaining process has had a database session for two "
+          "leases; --stop-timeout sets another limit",
+          std::nullopt};
+    }
+  }
+  return {{}, now + std::chrono::milliseconds(500)};
+}
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,46 @@
+// The end of a worker: its stop signal, --stop-timeout, and the processes that outlive the command.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cli/run/launch.hpp"
+#include "cli/run/lease.hpp"
+#include "cli/run/signal_relay.hpp"
+#include "cli/run/worker_tree.hpp"
+
+namespace ql3::cli::wrapper {
+
+class Shutdown {
+ public:
+  Shutdown(const Launch& launch, WorkerTree& tree, Lease& lease)
+      : launch_(launch), tree_(tree), lease_(lease) {}
+
+  static bool is_stop_signal(int signal);
+
+  void request(int signal);
+  bool requested() const { return signal_ != 0; }
+  // The stop signal has reached the command, or every process.
+  void delivered(bool to_every_process);
+
+  struct Step {
+    std::string reason_to_kill;       // empty: the tree may live on
+    std::optional<Clock::Time> next;  // when to call step() again at the latest
+  };
+  Step step();
+
+ private:
+  enum class Reach { nobody, command, every_process };
+
+  Step step_with_leftovers(Clock::Time now, int command_status);
+
+  const Launch& launch_;
+  WorkerTree& tree_;
+  Lease& lease_;
+  int signal_ = 0;
+  Reach reach_ = Reach::nobody;
+  std::optional<Clock::Time> requested_at_;
+  std::optional<Clock::Time> command_ended_at_;
+};
+
+}  // namespace ql3::cli::wrapper
