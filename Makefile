@@ -76,7 +76,8 @@ plain-server-copy: extension
 
 # Run it after every change of ql3--*.sql, and again after a merge that touched the file. The contract is compiled into
 # the library, which ql3_ready compares with what it finds; `make check-static` fails when it is stale.
-contract: pgroot ## record the expected catalog in src/pg/catalog.contract and ledger.contract
+contract: pgroot ## record the expected catalog in src/pg/*.contract, and the readable src/sql/schema.sql
+	@test/tools/dump-schema >build/schema.sql && cp build/schema.sql src/sql/schema.sql
 	@test/tools/catalog-contract build
 	@for each in catalog.contract ledger.contract; do \
 		cmp -s "build/$$each" "src/pg/$$each" || cp "build/$$each" "src/pg/$$each"; done
