@@ -17,11 +17,16 @@ namespace {
 constexpr std::chrono::seconds start_time_tolerance{2};
 // A worker whose every job is late causes one write in this time.
 constexpr std::chrono::seconds lateness_period{10};
+// The record that some worker of the kind was saved by the audit, and how long that matters.
+constexpr char source_lateness_name[] = "late";
+constexpr std::chrono::days source_lateness_age_max{1};
 
 // A job whose start time precedes `until` may have started up to `lag` later than that time.
 struct Lateness {
   UnixTime lag{};
   UnixTime until{};
+  // Taken over from the source's record. It does not renew that, which could then never expire.
+  bool assumed = false;
 };
 
 // Leaves out the state of the wrapper, which changes while a job runs.
@@ -37,17 +42,19 @@ Lateness read_lateness(WorkerMemory& memory, const std::string& name) {
   try {
     const auto facts = nlohmann::json::parse(stored.back().facts);
     return {UnixTime(facts.at("lag").get<std::int64_t>()),
-            UnixTime(facts.at("until").get<std::int64_t>())};
+            UnixTime(facts.at("until").get<std::int64_t>()), facts.at("assumed").get<bool>()};
   } catch (const nlohmann::json::exception&) {
     return {};
   }
 }
 
-void record_lateness(WorkerMemory& memory, const std::string& name, UnixTime lag, UnixTime now) {
+void record_lateness(WorkerMemory& memory, const std::string& name, UnixTime lag, UnixTime now,
+                     bool assumed = false) {
   const Lateness known = read_lateness(memory, name);
   if (lag <= known.lag && now <= known.until) return;
   lag = std::max<UnixTime>(std::chrono::ceil<std::chrono::seconds>(lag), known.lag);
-  const nlohmann::json facts = {{"lag", lag.count()}, {"until", (now + lateness_period).count()}};
+  const nlohmann::json facts = {
+      {"lag", lag.count()}, {"until", (now + lateness_period).count()}, {"assumed", assumed}};
   memory.record(name, {"source", facts.dump()});
 }
 
@@ -63,6 +70,7 @@ void StartTimeAudit::begin_survey() {
 }
 
 void StartTimeAudit::note_batch(const SurveyPosition& position, const SurveyBatch& batch) {
+  if (!earliest_start_) inherit_lateness(batch);
   Workloads suspects;
   std::vector<std::string> identities;
   for (const auto& [identity, load] : batch.workers) {
@@ -81,6 +89,17 @@ void StartTimeAudit::note_batch(const SurveyPosition& position, const SurveyBatc
   previous_ = std::exchange(current_, {});
   previous_by_name_.reset();
   earliest_start_ = begun_ - start_time_tolerance;
+}
+
+// The jobs of the first survey appeared unobserved, as when a deploy restarts the supervisor along
+// with the workers. If the source was recently wrong, they are assumed to be as late.
+void StartTimeAudit::inherit_lateness(const SurveyBatch& batch) {
+  const Lateness source = read_lateness(memory_, source_lateness_name);
+  if (source.lag == UnixTime::zero() || begun_ > source.until + source_lateness_age_max) return;
+  for (const auto& worker : batch.workers) {
+    record_lateness(memory_, lateness_name(worker_of_columns(worker.first)), source.lag, now_(),
+                    true);
+  }
 }
 
 // Whether the job is new, and yet claims to be older than the previous survey.
@@ -141,6 +160,10 @@ std::vector<ProbeAnswer> check_with_audited_times(WorkerProbe& probe,
     // With a host, the answer means that no pod had the name any more when the job appeared.
     const bool no_successor = second.at(at).verdict == Verdict::unknown && !second[at].host.empty();
     if (second[at].verdict == Verdict::not_running || no_successor) continue;
+    const Lateness late = read_lateness(how.memory, lateness_name(corrected[at]));
+    if (!late.assumed) {
+      record_lateness(how.memory, source_lateness_name, late.lag, late.until - lateness_period);
+    }
     answers[positions[at]] = unverifiable_worker(
         "the worker is younger than started_at, but not than the job's appearance in the source: "
         "check the time zone of started_at, and that every attempt sets it");

@@ -30,6 +30,7 @@ class StartTimeAudit {
  private:
   using Workloads = std::map<std::string, Workload>;
 
+  void inherit_lateness(const SurveyBatch& batch);
   bool is_late(const StartTime& started, const Workload& before) const;
   Workload previous_load(const std::string& identity, const Workload& load);
   void note_late_jobs(const std::string& identity, const std::vector<SurveyedJob>& jobs,
