@@ -145,19 +145,25 @@ const char* further_columns(Oid relation, const char* wanted) {
   Relation const opened = relation_open(relation, AccessShareLock);
   StringInfoData stored;
   initStringInfo(&stored);
-  bool any = false;
+  // Citus renames the keys of to_jsonb(s.*) to f1, f2 and so on, so each column is named.
+  StringInfoData pairs;
+  initStringInfo(&pairs);
+  int count = 0;
   for (int at = 0; at < opened->rd_att->natts; ++at) {
     Form_pg_attribute const column = TupleDescAttr(opened->rd_att, at);
     if (column->attisdropped || is_required(NameStr(column->attname))) continue;
-    any = true;
+    if (count > 0)
+      appendStringInfoString(&pairs, count % (FUNC_MAX_ARGS / 2) == 0 ? ") || pg_catalog.jsonb_build_object(" : ", ");
+    ++count;
+    appendStringInfo(&pairs, "%s, s.%s", quote_literal_cstr(NameStr(column->attname)),
+                     quote_identifier(NameStr(column->attname)));
     if (column->attlen != -1) continue;
     appendStringInfo(&stored, "%sCOALESCE(pg_catalog.pg_column_size(s.%s)::pg_catalog.int8, 0)",
                      stored.len > 0 ? " + " : "", quote_identifier(NameStr(column->attname)));
   }
   relation_close(opened, AccessShareLock);
-  if (!any) return "'{}'::pg_catalog.text";
-  const char* const all =
-      "(pg_catalog.to_jsonb(s.*) - '{id,run_id,status,created_at,lost_at}'::pg_catalog.text[])::pg_catalog.text";
+  if (count == 0) return "'{}'::pg_catalog.text";
+  const char* const all = psprintf("(pg_catalog.jsonb_build_object(%s))::pg_catalog.text", pairs.data);
   if (stored.len == 0) return psprintf("CASE WHEN %s THEN %s END", wanted, all);
   return psprintf("CASE WHEN %s AND %s <= %d THEN %s END", wanted, stored.data, stored_max, all);
 }
