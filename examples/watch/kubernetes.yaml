@@ -48,5 +48,5 @@ spec:
         volumeMounts:
         - {name: state, mountPath: /state}
       volumes:
-      # History and the audit log end with the pod. Pauses and parks are in the queue's database.
+      # Only a cache. Requeues, the audit log, pauses and parks are in the queue's database.
       - {name: state, emptyDir: {}}

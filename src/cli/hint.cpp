@@ -50,8 +50,9 @@ std::string hint_for(const StoreError& error) {
       if ((error.sqlstate() == "3F000" && about_us) ||
           (error.sqlstate() == "42P01" && server.message.find("\"ql3.") != std::string::npos)) {
         return "CREATE EXTENSION ql3 there, or name another database with --dsn. "
-               "To recover jobs without the extension, run \"ql3 watch\"; other commands find it "
-               "while it runs on the same host, as the same user and with the same QL3_STATE_DIR. "
+               "To recover jobs without the extension, run \"ql3 watch\"; the recovery commands "
+               "then "
+               "take the same URL. "
                "Dispatch cannot use it, because its state directory may be lost. "
                "If this database was restored from a dump that contained ql3, repeat the restore "
                "instead: "

@@ -1,7 +1,9 @@
 #include "cli/log.hpp"
 
+#include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <map>
 #include <mutex>
 
 #include <unistd.h>
@@ -22,7 +24,20 @@ struct {
   Output output{STDERR_FILENO};
   // Since somebody last read.
   long long lost = 0;
+  bool suppresses_repeats = false;
+  std::map<std::string, std::chrono::steady_clock::time_point> warned;
 } out;
+
+// REQUIRES: out.mutex.
+bool is_repeated_warning(std::string_view line) {
+  constexpr std::size_t remembered_max = 1000;
+  if (out.warned.size() >= remembered_max) out.warned.clear();
+  const auto time = std::chrono::steady_clock::now();
+  const auto [entry, is_new] = out.warned.try_emplace(std::string(line), time);
+  if (!is_new && time - entry->second < std::chrono::hours(1)) return true;
+  entry->second = time;
+  return false;
+}
 
 // As 2026-12-17T08:30:00.123+01:00.
 std::string now() {
@@ -73,9 +88,20 @@ void set_least(const std::string& least) {
   }
 }
 
+void suppress_repeats() {
+  const std::lock_guard lock(out.mutex);
+  out.suppresses_repeats = true;
+}
+
+void forget_repeats() {
+  const std::lock_guard lock(out.mutex);
+  out.warned.clear();
+}
+
 void write(Rank rank, std::string_view line) {
   if (rank < out.least) return;
   const std::lock_guard lock(out.mutex);
+  if (out.suppresses_repeats && rank >= Rank::warn && is_repeated_warning(line)) return;
   std::string text;
   if (out.lost > 0) {
     text += line_of(Rank::warn,

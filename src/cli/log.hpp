@@ -19,6 +19,10 @@ Rank rank_of(Level level) noexcept;
 void begin();
 // debug, info, warning or error.
 void set_least(const std::string& least);
+// From now on, a warning or error is left out if the same line was logged in the last hour.
+void suppress_repeats();
+// Call this when a failure has ended, so that the next one is logged.
+void forget_repeats();
 // One line, whatever is in it. Where nobody empties standard error it is given up after a moment,
 // and counted: what is logged is never held up by it. Thread rule: any thread.
 void write(Rank rank, std::string_view line);

@@ -22,7 +22,7 @@
 #include "cli/options/choice.hpp"
 #include "cli/options/usage_error.hpp"
 #include "cli/output.hpp"
-#include "cli/control/routing.hpp"
+#include "cli/watch/route_command.hpp"
 #include "client/input/secrets.hpp"
 
 // libldap and librtmp, which come with our libraries and are not used here, link GnuTLS. Its

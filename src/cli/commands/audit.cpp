@@ -5,7 +5,13 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
+#include "cli/control/registration.hpp"
+#include "cli/control/routing.hpp"
+#include "cli/control/script.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/presets/registration.hpp"
+#include "client/store_error.hpp"
 #include "cli/output.hpp"
 
 namespace ql3::cli {
@@ -16,16 +22,24 @@ namespace {
 constexpr int step = 1000;
 
 constexpr char page_statement[] =
-    "SELECT event_id, pg_catalog.to_jsonb(at) OPERATOR(pg_catalog.#>>) '{}', actor, role_set, "
-    "action, kind, id, reason,"
-    " before::text, after::text, digest, sound FROM ql3.audit WHERE event_id > $1::bigint"
-    " ORDER BY event_id LIMIT $2::integer";
+    "SELECT event_id, pg_catalog.to_jsonb(at) OPERATOR(pg_catalog.#>>) '{{}}', actor, role_set,"
+    " action, kind, id, reason,"
+    " before::text, after::text, digest, sound FROM {} WHERE event_id > {}"
+    " ORDER BY event_id LIMIT {}";
+
+// A view with the columns of ql3.audit.
+struct AuditLog {
+  std::string dsn;
+  std::string view = "ql3.audit";
+  std::string role = {};
+};
 
 struct AuditOptions {
   DatabaseOptions database;
   long long since = 0;
   std::string holds;
   bool quiet = false;
+  bool local = false;
 };
 
 struct Verdict {
@@ -71,14 +85,46 @@ void print(const AuditOptions& options, const Result& rows, int row) {
           word(8) ? "  " + *word(8) : "", word(9) ? " -> " + *word(9) : "")));
 }
 
-int audit(const AuditOptions& options) {
-  ConnectionOptions looking = connection_to(options.database);
+ConnectionOptions reader_of(const std::string& dsn) {
+  ConnectionOptions looking = connection_to({dsn});
   looking.read_write = false;
-  Connection connection(std::move(looking));
-  Verdict seen;
+  return looking;
+}
+
+// The logs that "ql3 watch" keeps in the queue's database, one for each schema with a queue.
+std::vector<AuditLog> shared_logs(const AuditOptions& options) {
+  const std::string dsn = watch::typed_dsn(options.database.dsn);
+  Connection queue(reader_of(dsn));
+  if (!watch::is_routed() && presets::has_extension(queue)) return {};
+  std::vector<AuditLog> logs;
+  for (const watch::SourceName& source : watch::registered_sources(queue)) {
+    if (!source.is_shared()) return {};
+    const std::string view = source.schema + ".ql3_watch_audit";
+    if (logs.empty() || logs.back().view != view) logs.push_back({dsn, view, source.owner});
+  }
+  return logs;
+}
+
+std::vector<AuditLog> logs_to_read(const AuditOptions& options) {
+  std::vector<AuditLog> logs;
+  try {
+    if (!options.local) logs = shared_logs(options);
+  } catch (const StoreError& error) {
+    if (!watch::is_routed() || !error.retryable()) throw;
+    log::warn("showing only the log of this host's watcher: {}", error.what());
+  }
+  if (logs.empty()) logs.push_back({options.database.dsn});
+  return logs;
+}
+
+void read_log(const AuditOptions& options, const AuditLog& log, Verdict& seen) {
+  Connection connection(reader_of(log.dsn));
   for (long long after = 0;;) {
-    const Parameter parameters[] = {std::to_string(after), std::to_string(step)};
-    const Result rows = connection.query(page_statement, parameters, act_limit);
+    const std::string statement = fmt::format(page_statement, log.view, after, step);
+    const Result rows =
+        log.role.empty()
+            ? connection.query(statement.c_str(), {}, act_limit)
+            : watch::query_pinned(connection, watch::set_local_role(log.role) + statement);
     for (int row = 0; row < rows.rows(); ++row) {
       after = rows.integer(row, 0);
       ++seen.events;
@@ -89,6 +135,21 @@ int audit(const AuditOptions& options) {
     }
     if (rows.rows() < step) break;
   }
+}
+
+// A digest that was saved before the log was shared belongs to the private server's chain.
+bool is_held_locally(AuditOptions options) {
+  options.quiet = true;
+  Verdict local;
+  read_log(options, {options.database.dsn}, local);
+  return local.held && local.unsound == 0;
+}
+
+int audit(const AuditOptions& options) {
+  Verdict seen;
+  for (const AuditLog& each : logs_to_read(options)) read_log(options, each, seen);
+  if (!options.holds.empty() && !seen.held && watch::is_routed())
+    seen.held = is_held_locally(options);
   const bool missed = !options.holds.empty() && !seen.held;
   if (options.database.json) {
     nlohmann::ordered_json json = {{"events", seen.events},
@@ -134,6 +195,8 @@ const Command audit_command(
           ->transform(CLI::Validator(make_digest, ""))
           ->type_name("DIGEST");
       app.add_flag("--quiet", options->quiet, "verify without printing the events");
+      app.add_flag("--local", options->local,
+                   "under ql3 watch: the log of this host's private server");
       add_database_options(app, options->database);
       app.footer("Example: ql3 audit --since 120");
       return [options] { return audit(*options); };

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
+#include "cli/control/routing.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/output.hpp"
 #include "client/connection.hpp"
@@ -24,8 +25,11 @@ int verify(const DatabaseOptions& options) {
   ConnectionOptions wanted = connection_to(options, "ql3 verify");
   wanted.read_write = false;  // a standby can be asked too
   Connection connection(wanted);
-  const Result result =
-      connection.query("SELECT rule, kind, id, detail FROM ql3.ql3_verify()", {}, answer_limit);
+  std::string statement = "SELECT rule, kind, id, detail FROM ql3.ql3_verify()";
+  // A private server's history also has copies of other watchers' requeues, which had no claim
+  // here.
+  if (watch::is_routed()) statement += " WHERE detail NOT LIKE 'version -1 %'";
+  const Result result = connection.query(statement.c_str(), {}, answer_limit);
   if (options.json) {
     nlohmann::ordered_json broken = nlohmann::ordered_json::array();
     for (int row = 0; row < result.rows(); ++row) {

@@ -1,12 +1,13 @@
 // ql3 watch: attach and supervise in one command, with or without the extension.
 #include <algorithm>
-#include <csignal>
+#include <cctype>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <stdexcept>
 
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
@@ -18,7 +19,11 @@
 #include "cli/watch/server/private_server.hpp"
 #include "cli/watch/setup.hpp"
 #include "cli/watch/bridge/synchronizer.hpp"
-#include "client/base/heartbeat.hpp"
+#include "cli/signals.hpp"
+#include "cli/control/script.hpp"
+#include "cli/watch/upgrade.hpp"
+#include "client/base/retry.hpp"
+#include "core/limits.hpp"
 
 namespace ql3::cli::watch {
 
@@ -28,6 +33,7 @@ struct WatchOptions {
   std::string url;
   std::string control;
   std::string state;
+  bool wait = false;
   SetupRequest setup;
   SuperviseOptions supervise;
 };
@@ -46,60 +52,56 @@ std::vector<std::string> probes_for_kinds(const std::vector<std::string>& probes
   return expanded;
 }
 
-// The thread blocks all signals, which supervise() handles.
-std::unique_ptr<Heartbeat> repeat_in_background(const std::function<void()>& step) {
-  sigset_t all, previous;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, &previous);
-  auto thread = std::make_unique<Heartbeat>(boot_clock(), BootClock::now(), Milliseconds(250),
-                                            [step](Clock::Time) {
-                                              step();
-                                              return Heartbeat::Went::well;
-                                            });
-  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
-  return thread;
+void require_probes(const std::vector<Source>& sources) {
+  for (const Source& source : sources) {
+    if (source.names_workers()) continue;
+    throw std::invalid_argument(fmt::format(
+        "kind {} needs --probe: its view has no column worker_name, host or pod", source.kind));
+  }
 }
 
-std::vector<Source> describe_watched(const ConnectionOptions& queue,
-                                     const std::vector<SourceName>& names, bool has_probe) {
-  Remote remote(queue);
-  std::vector<Source> sources;
-  for (const SourceName& name : names) {
-    const Source& source = sources.emplace_back(describe_source(remote, name));
-    if (!has_probe && !source.has("worker_name") && !source.has("incarnation_state")) {
-      throw std::invalid_argument(
-          fmt::format("kind {} needs --probe: its view has no column worker_name", source.kind));
-    }
-  }
-  return sources;
+// The name in the shared logs. Several watchers may have the same --owner.
+std::string watcher_name(const SuperviseOptions& options) {
+  const std::string unique = default_owner();
+  if (!options.owner) return unique;
+  const std::string suffix = unique.substr(unique.rfind(':'));
+  return options.owner->substr(0, owner_max - suffix.size()) + suffix;
+}
+
+// The platform that rotated the secret starts the next watcher with the new one.
+[[noreturn]] void exit_for_new_secret() {
+  log::error("the queue's database keeps rejecting the login; restart with the current password");
+  _exit(unreachable);
 }
 
 int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName>& names) {
   SuperviseOptions& supervising = options.supervise;
   const ConnectionOptions queue = connection_to(options.setup.database, "ql3 watch");
-  const std::vector<Source> sources = describe_watched(queue, names, !supervising.probes.empty());
+  const std::vector<Source> sources = describe_sources(queue, names);
+  if (supervising.probes.empty()) require_probes(sources);
   std::optional<PrivateServer> server;
   if (options.control.empty()) {
     const auto state = state_directory(options.state, queue.dsn);
     log::info("starting a private server in {}", state.string());
     server.emplace(state).open(supervising.kinds);
-    options.control = server->dsn();
+    options.control = server->address().dsn();
   }
   const ConnectionOptions control = connection_to({options.control}, "ql3 watch");
-  {
-    Connection connection(control);
-    install_mirrors(connection, sources, server.has_value());
-  }
-  Synchronizer synchronizer(queue, control, sources);
-  synchronizer.start();
-  const auto background = repeat_in_background([&] {
+  install_mirrors(control, sources, server.has_value());
+
+  const Participant self{watcher_name(supervising),
+                         !supervising.once && !supervising.until_converged, server.has_value()};
+  Findings findings;
+  Bridge bridge(queue, control, sources, self.name, findings);
+  Synchronizer synchronizer(queue, control, sources, self, findings);
+  synchronizer.start([&] {
     if (server) server->maintain();
-    synchronizer.step();
+    if (synchronizer.is_locked_out() || bridge.is_locked_out()) exit_for_new_secret();
   });
-  Bridge bridge(queue, control, sources);
   supervising.dsns = {options.control};
   return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
-                                 [&] { return synchronizer.has_unmirrored_jobs(); }});
+                                 [&] { return synchronizer.has_unmirrored_jobs(); },
+                                 std::bind_front(&Synchronizer::is_detached, &synchronizer)});
 }
 
 // An extension that was installed later knows nothing of the holds that watchers have stored.
@@ -110,7 +112,7 @@ bool needs_bridge(const WatchOptions& options) {
   for (const SourceName& source : registered_sources(queue)) {
     const std::string holds =
         fmt::format("SELECT 1 FROM {}.ql3_watch_holds LIMIT 1", source.schema);
-    if (queue.query(holds.c_str(), {}, act_limit).rows() == 0) continue;
+    if (query_pinned(queue, set_local_role(source.owner) + holds).rows() == 0) continue;
     log::warn("not using the database's extension while {}.ql3_watch_holds has pauses or parks",
               source.schema);
     return true;
@@ -118,15 +120,61 @@ bool needs_bridge(const WatchOptions& options) {
   return false;
 }
 
+struct FoundQueues {
+  bool bridged = false;
+  std::vector<SourceName> sources;
+};
+
+FoundQueues find_queues(const WatchOptions& options) {
+  const bool bridged = needs_bridge(options);
+  if (bridged) {
+    reject_published_tables(options.setup);
+    upgrade_shared_objects(options.setup);
+  }
+  return {bridged, set_up_sources(options.setup, bridged)};
+}
+
+// Whether the deployment may still be starting the database or running the queue's migrations.
+bool may_appear_later(const StoreError& error) {
+  return (error.retryable() && !is_login_rejection(error)) ||
+         error.code() == StoreCode::not_ready ||
+         error.server().message.starts_with("found no queue");
+}
+
+// Has no sources after a signal.
+FoundQueues wait_for_queues(const WatchOptions& options) {
+  constexpr auto pause = std::chrono::seconds(2);
+  std::optional<SignalWatch> signals;
+  for (;;) {
+    try {
+      FoundQueues found = find_queues(options);
+      return signals && signals->shutdown().drain.stop_requested() ? FoundQueues() : found;
+    } catch (const StoreError& error) {
+      if (!may_appear_later(error)) throw;
+      if (!signals) signals.emplace("stopping", "stopping");
+      log::warn("waiting for the queue: {}", failure_reason(error));
+    }
+    if (!sleep_until(boot_clock(), BootClock::now() + pause, signals->shutdown().drain)) return {};
+  }
+}
+
+// As the names of presets are read.
+void normalize_kind(std::string& kind) {
+  for (char& letter : kind) {
+    letter =
+        letter == '-' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  }
+}
+
 int watch_queues(WatchOptions options) {
   SuperviseOptions& supervising = options.supervise;
   if (!options.url.empty()) options.setup.database.dsn = options.url;
   options.setup.database.json = supervising.json;
-  for (std::string& kind : supervising.kinds) std::replace(kind.begin(), kind.end(), '-', '_');
+  for (std::string& kind : supervising.kinds) normalize_kind(kind);
   options.setup.kinds = supervising.kinds;
 
-  const bool bridged = needs_bridge(options);
-  const std::vector<SourceName> sources = set_up_sources(options.setup, bridged);
+  log::suppress_repeats();
+  const auto [bridged, sources] = options.wait ? wait_for_queues(options) : find_queues(options);
   if (sources.empty()) return done;
   std::vector<std::string> kinds;
   for (const SourceName& source : sources) kinds.push_back(source.kind);
@@ -168,6 +216,9 @@ const Command watch_command(
                                  "function that requeues a job of that view")
                       ->check(blank_fault)
                       ->needs(view));
+      app.add_flag("--wait", options->wait, "wait for a database or queue that does not exist yet");
+      app.add_flag("--allow-published", options->setup.allow_published,
+                   "create tables although a publication includes them");
       add_consent_options(app, options->setup.consent);
       add_supervise_options(app, options->supervise);
       app.footer("Example: DATABASE_URL=postgres://app@db.example.com/app ql3 watch");

@@ -3,6 +3,9 @@
 
 #include <fmt/format.h>
 
+#include "cli/command.hpp"
+#include "cli/control/privileges.hpp"
+#include "cli/control/script.hpp"
 #include "cli/presets/quoting.hpp"
 #include "core/names.hpp"
 
@@ -10,183 +13,199 @@ namespace ql3::cli::watch {
 
 namespace {
 
-constexpr Clock::Length registration_limit = std::chrono::seconds(30);
-
 constexpr const char* registration_start = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = pg_catalog, pg_temp;
 SET LOCAL client_min_messages = warning;
 SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch', 0));
 )";
 
-// {0} is the schema.
-constexpr const char* shared_watch_objects = R"(
--- State that all "ql3 watch" processes share, and that outlives their state directories.
-CREATE TABLE IF NOT EXISTS {0}.ql3_watch_sources (
-  kind         text PRIMARY KEY,
-  relation     text NOT NULL,
-  transition   text NOT NULL,
-  is_preset    boolean NOT NULL,
-  registration uuid NOT NULL DEFAULT gen_random_uuid()
-);
+constexpr const char* shared_move_script =
+#include "cli/control/sql/shared_move.sql.inc"
+    ;
+constexpr const char* shared_objects_script =
+#include "cli/control/sql/shared_objects.sql.inc"
+    ;
+constexpr const char* shared_aliases_script =
+#include "cli/control/sql/shared_aliases.sql.inc"
+    ;
+constexpr const char* shared_privileges_script =
+#include "cli/control/sql/shared_privileges.sql.inc"
+    ;
+constexpr const char* shared_remove_script =
+#include "cli/control/sql/shared_remove.sql.inc"
+    ;
 
--- Parked jobs. An empty id pauses the whole kind.
-CREATE TABLE IF NOT EXISTS {0}.ql3_watch_holds (
-  kind   text REFERENCES {0}.ql3_watch_sources ON DELETE CASCADE,
-  id     text CHECK (octet_length(id) <= 255),
-  reason text NOT NULL CHECK (btrim(reason) <> ''),
-  token  uuid NOT NULL DEFAULT gen_random_uuid(),
-  PRIMARY KEY (kind, id)
-);
+// The revision is in a function's body because a dump keeps that, and because version 1.1.0
+// replaces the function when it registers a kind.
+constexpr const char* shared_homes_query = R"(
+WITH objects AS (
+  SELECT relnamespace AS home, relname AS name, relowner AS owner, NULL AS body FROM pg_class
+   WHERE relkind = 'r' AND relname ~ '^ql3_watch_(sources|holds|sightings|presence|reports|history|events)$'
+      OR relkind = 'v' AND relname = 'ql3_watch_audit'
+  UNION ALL
+  SELECT pronamespace, proname, proowner, prosrc FROM pg_proc
+   WHERE proname ~ '^ql3_watch_(apply|digest|guard|log)$')
+SELECT n.nspname, pg_get_userbyid(owner), bool_or(name = 'ql3_watch_sources'),
+       coalesce(max(substring(body FROM '-- Revision: ([0-9]{1,6})')::int), 1), count(*)
+  FROM objects JOIN pg_namespace AS n ON n.oid = home
+ WHERE pg_has_role(session_user, owner, 'MEMBER')
+ GROUP BY 1, 2 HAVING bool_or(name <> 'ql3_watch_apply') ORDER BY 1)";
 
-CREATE TABLE IF NOT EXISTS {0}.ql3_watch_sightings (
-  kind    text REFERENCES {0}.ql3_watch_sources ON DELETE CASCADE,
-  name    text,
-  place   text,
-  facts   text NOT NULL,
-  seen_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-  used_at timestamptz NOT NULL DEFAULT now(),
-  PRIMARY KEY (kind, name, place)
-);
+// A schema with shared objects. The names are not quoted.
+struct SharedHome {
+  std::string schema;
+  std::string owner;
+  bool has_sources = false;
+  int revision = 0;
+  bool is_damaged = false;
+};
 
-CREATE TABLE IF NOT EXISTS {0}.ql3_watch_presence (
-  kind    text REFERENCES {0}.ql3_watch_sources ON DELETE CASCADE,
-  owner   text,
-  place   text NOT NULL,
-  seen_at timestamptz NOT NULL DEFAULT now(),
-  PRIMARY KEY (kind, owner)
-);
+std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles) {
+  constexpr int objects_of_revision_1 = 6;
+  constexpr int objects_of_revision_2 = 12;
+  const Result rows = query_pinned(queue, shared_homes_query);
+  std::vector<SharedHome> homes;
+  for (int row = 0; row < rows.rows(); ++row) {
+    SharedHome home{std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
+                    rows.boolean(row, 2), static_cast<int>(rows.integer(row, 3))};
+    home.is_damaged = home.revision == 1 ? rows.integer(row, 4) != objects_of_revision_1
+                                         : rows.integer(row, 4) < objects_of_revision_2;
+    const std::string obstacle = login_obstacle(queue, home.owner);
+    if (obstacle.empty()) {
+      homes.push_back(std::move(home));
+    } else if (obstacles != nullptr) {
+      obstacles->push_back(fmt::format("{}.ql3_watch_sources: {}", home.schema, obstacle));
+    }
+  }
+  return homes;
+}
 
--- Calls the transition for each verdict. An error affects only its own job, and the jobs that are
--- not reached in time get no result.
-CREATE OR REPLACE FUNCTION {0}.ql3_watch_apply(job_kind text, verdicts jsonb, transition text)
-RETURNS TABLE (job_id text, result text, error text)
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  job record;
-  changed boolean;
-BEGIN
-  -- A new hold waits for this lock, so no verdict is applied after the hold has committed.
-  LOCK TABLE {0}.ql3_watch_holds IN ROW SHARE MODE;
-  IF NOT EXISTS (SELECT FROM {0}.ql3_watch_sources WHERE kind = job_kind) THEN
-    RAISE 'kind % was detached', job_kind;
-  END IF;
-  SET CONSTRAINTS ALL IMMEDIATE;
-  FOR job IN
-    SELECT v.*, EXISTS (SELECT FROM {0}.ql3_watch_holds AS h
-                         WHERE h.kind = job_kind AND h.id IN ('', v.id)) AS held
-      FROM jsonb_to_recordset(verdicts)
-           AS v (id text, run_id text, lost_at timestamptz, verdict text, evidence jsonb)
-  LOOP
-    job_id := job.id;
-    result := 'held';
-    error := NULL;
-    IF NOT job.held THEN
-      BEGIN
-        EXECUTE format('SELECT %s($1, $2, $3, $4, $5)', transition)
-           INTO changed USING job.id, job.run_id, job.lost_at, job.verdict, job.evidence;
-        result := CASE WHEN changed THEN 'applied' ELSE 'stale' END;
-      EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
-        result := 'failed';
-        error := format('%s (SQLSTATE %s)', left(SQLERRM, 500), SQLSTATE);
-      END;
-    END IF;
-    RETURN NEXT;
-    EXIT WHEN clock_timestamp() > statement_timestamp() + interval '2 s';
-  END LOOP;
-END $$;
+// Where a source's shared objects belong. The names are not quoted.
+struct SharedPlace {
+  std::string schema;  // gets aliases, unless it is the home
+  std::string home;
+  std::string owner;
+};
 
--- Adopt nothing of another role, and undo default privileges.
-DO $$
-DECLARE
-  home constant oid := (SELECT typnamespace FROM pg_type
-                         WHERE oid = pg_typeof(NULL::{0}.ql3_watch_sources));
-  object record;
-  grantee text;
-BEGIN
-  FOR object IN
-    SELECT 'TABLE ' || oid::regclass AS name, relowner AS owner, relacl AS acl FROM pg_class
-     WHERE relnamespace = home AND relname ~ '^ql3_watch_(sources|holds|sightings|presence)$'
-    UNION ALL
-    SELECT 'FUNCTION ' || oid::regprocedure, proowner, coalesce(proacl, acldefault('f', proowner))
-      FROM pg_proc WHERE pronamespace = home AND proname = 'ql3_watch_apply'
-  LOOP
-    IF pg_get_userbyid(object.owner) <> current_user THEN
-      RAISE '% belongs to another role', object.name;
-    END IF;
-    FOR grantee IN
-      SELECT format('%s ON %s FROM %s', a.privilege_type, object.name,
-                    CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
-        FROM aclexplode(object.acl) AS a
-       WHERE a.grantee <> object.owner AND a.privilege_type <> 'SELECT'
-    LOOP
-      EXECUTE 'REVOKE ' || grantee;
-    END LOOP;
-  END LOOP;
-END $$;
+// The objects belong to the view's owner, so that they outlive a login that is only its member.
+// An owner that cannot create a schema keeps them in the queue's.
+SharedPlace place_of(Connection& queue, SourceName source) {
+  for (const SourceName& known : registered_sources(queue)) {
+    if (known.kind != source.kind) continue;
+    source.schema = known.schema;
+    source.owner = known.owner;
+  }
+  const Result found =
+      query_pinned(queue, fmt::format(R"(
+      SELECT schema, CASE WHEN starts_with(schema, 'ql3_watch_') THEN schema
+                          WHEN coalesce(pg_get_userbyid(n.nspowner) = owner,
+                                        has_database_privilege(owner, current_database(), 'CREATE'))
+                          THEN separate ELSE schema END, owner
+        FROM (SELECT ({0})[1]) AS queue (schema)
+       CROSS JOIN LATERAL (SELECT ('ql3_watch_' || schema)::name::text) AS wanted (separate)
+       CROSS JOIN LATERAL (SELECT coalesce(nullif({2}, '')::name, (
+         SELECT viewowner FROM pg_views WHERE ARRAY[schemaname, viewname]::text[] = {1}
+            AND pg_has_role(session_user, viewowner, 'MEMBER')), current_user)) AS role (owner)
+        LEFT JOIN pg_namespace AS n ON n.nspname = separate)",
+                                      name_parts(source.schema), name_parts(source.view),
+                                      presets::sql_literal(source.owner)));
+  return {std::string(found.text(0, 0)), std::string(found.text(0, 1)),
+          std::string(found.text(0, 2))};
+}
 
--- These names are run as SQL. A later "GRANT ... ON ALL TABLES" must not let others change them.
-CREATE OR REPLACE FUNCTION {0}.ql3_watch_guard() RETURNS trigger
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE') THEN
-    RAISE 'only the owner of table % may change it', TG_RELID::regclass;
-  END IF;
-  RETURN NULL;
-END $$;
-ALTER FUNCTION {0}.ql3_watch_guard() OWNER TO CURRENT_USER;
-DROP TRIGGER IF EXISTS ql3_guard ON {0}.ql3_watch_sources;
-CREATE TRIGGER ql3_guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {0}.ql3_watch_sources
-  FOR EACH STATEMENT EXECUTE FUNCTION {0}.ql3_watch_guard();
-)";
+int installed_revision_in(Connection& queue, const std::string& schema) {
+  for (const SharedHome& home : shared_homes(queue, nullptr)) {
+    if (home.schema == schema) return home.revision;
+  }
+  return 0;
+}
+
+void remove_shared(Connection& queue, const std::string& home, const std::string& owner,
+                   const std::string& kind) {
+  queue.run(registration_start + set_local_role(owner) +
+                fill_script(shared_remove_script, {{"home", home},
+                                                   {"home_name", "(" + name_parts(home) + ")[1]"},
+                                                   {"kind", presets::sql_literal(kind)}}) +
+                "COMMIT",
+            act_limit);
+}
 
 }  // namespace
 
-std::string registration_script(const SourceName& source) {
-  return registration_start + fmt::format(shared_watch_objects, source.schema) +
-         fmt::format(R"(
+std::string registration_script(Connection& queue, const SourceName& source) {
+  require_safe_login(queue, source);
+  const SharedPlace place = place_of(queue, source);
+  const ScriptValues values = {{"home", presets::sql_identifier(place.home)},
+                               {"home_name", presets::sql_literal(place.home)},
+                               {"schema", presets::sql_identifier(place.schema)},
+                               {"schema_name", presets::sql_literal(place.schema)},
+                               {"revision", std::to_string(shared_revision)}};
+  std::string script = registration_start + set_local_role(place.owner);
+  const auto add = [&](const char* text) { script += "\n" + fill_script(text, values); };
+  if (installed_revision_in(queue, place.home) <= shared_revision) {
+    const bool is_separate = place.home != place.schema;
+    if (is_separate) add(shared_move_script);
+    add(shared_objects_script);
+    if (is_separate) add(shared_aliases_script);
+    add(shared_privileges_script);
+  }
+  return script + fmt::format(R"(
 INSERT INTO {}.ql3_watch_sources VALUES ('{}', {}, {}, {})
     ON CONFLICT (kind) DO UPDATE SET relation = excluded.relation, transition = excluded.transition;
 COMMIT;
 )",
-                     source.schema, source.kind, presets::sql_literal(source.view),
-                     presets::sql_literal(source.transition), source.is_preset);
+                              values.at("home"), source.kind, presets::sql_literal(source.view),
+                              presets::sql_literal(source.transition), source.is_preset);
 }
 
-std::vector<SourceName> registered_sources(Connection& queue) {
-  const Result schemas = queue.query(
-      "SELECT schemaname FROM pg_catalog.pg_tables"
-      " WHERE tablename = 'ql3_watch_sources' AND tableowner = current_user ORDER BY 1",
-      {}, registration_limit);
+std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
+  const SharedPlace place = place_of(queue, source);
+  if (installed_revision_in(queue, place.home) >= shared_revision) return {};
+  // Publications of a schema have a catalog only since PostgreSQL 15.
+  const Result has_schemas =
+      query_pinned(queue, "SELECT to_regclass('pg_publication_namespace') IS NOT NULL");
+  std::string statement = "SELECT min(pubname::text) FROM pg_publication AS p WHERE puballtables";
+  if (has_schemas.boolean(0, 0)) {
+    statement += fmt::format(
+        " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace"
+        " JOIN pg_namespace AS n ON n.oid = pnnspid WHERE nspname = {})",
+        presets::sql_literal(place.home));
+  }
+  return std::string(query_pinned(queue, statement).text(0, 0));
+}
+
+std::vector<SourceName> registered_sources(Connection& queue, std::vector<std::string>* obstacles) {
   std::vector<SourceName> sources;
-  for (int at = 0; at < schemas.rows(); ++at) {
-    const std::string schema = presets::sql_identifier(schemas.text(at, 0));
-    const std::string statement = fmt::format(
-        "SELECT kind, relation, transition, is_preset, registration FROM {}.ql3_watch_sources",
-        schema);
-    const Result rows = queue.query(statement.c_str(), {}, registration_limit);
+  for (const SharedHome& home : shared_homes(queue, obstacles)) {
+    if (!home.has_sources) continue;
+    const std::string schema = presets::sql_identifier(home.schema);
+    const Result rows = query_pinned(
+        queue, set_local_role(home.owner) +
+                   fmt::format("SELECT kind, relation, transition, is_preset, registration"
+                               " FROM {}.ql3_watch_sources ORDER BY kind",
+                               schema));
     for (int row = 0; row < rows.rows(); ++row) {
       const auto text = [&](int column) { return std::string(rows.text(row, column)); };
       if (!is_kind(text(0))) continue;
-      sources.push_back({text(0), schema, text(1), text(2), rows.boolean(row, 3), text(4)});
+      sources.push_back({text(0), schema, text(1), text(2), rows.boolean(row, 3), text(4),
+                         home.owner, home.revision, home.is_damaged});
     }
   }
   return sources;
 }
 
 void unregister_source(Connection& queue, const SourceName& source) {
-  queue.run(registration_start + fmt::format(R"(
-      LOCK TABLE {0}.ql3_watch_holds;
-      DELETE FROM {0}.ql3_watch_sources WHERE kind = '{1}';
-      DO $$ BEGIN
-        IF NOT EXISTS (SELECT FROM {0}.ql3_watch_sources) THEN
-          DROP TABLE {0}.ql3_watch_holds, {0}.ql3_watch_sightings, {0}.ql3_watch_presence,
-                     {0}.ql3_watch_sources;
-          DROP FUNCTION {0}.ql3_watch_apply(text, jsonb, text), {0}.ql3_watch_guard();
-        END IF;
-      END $$;
-      COMMIT)",
-                                             source.schema, source.kind),
-            registration_limit);
+  remove_shared(queue, source.schema, source.owner, source.kind);
+}
+
+bool remove_abandoned_objects(Connection& queue) {
+  bool any = false;
+  for (const SharedHome& home : shared_homes(queue, nullptr)) {
+    if (home.has_sources) continue;
+    remove_shared(queue, presets::sql_identifier(home.schema), home.owner, {});
+    any = true;
+  }
+  return any;
 }
 
 }  // namespace ql3::cli::watch

@@ -9,23 +9,40 @@
 
 namespace ql3::cli::watch {
 
-// The names are quoted for SQL. A kind has only letters, digits and underscores.
+// Of the files in sql/. Revision 1 has no shared results or logs.
+inline constexpr int shared_revision = 2;
+
+// The schema, view and transition are quoted for SQL. A kind has only letters, digits and
+// underscores.
 struct SourceName {
   std::string kind;
-  std::string schema;
+  std::string schema;      // the queue's; once it is registered, that of the shared tables
   std::string view;        // with its schema
   std::string transition;  // with its schema
   bool is_preset = false;
   std::string registration = {};  // a UUID, which tells queues of the same kind apart
+  std::string owner = {};         // of the shared tables
+  int revision = 0;               // of the shared tables
+  bool is_damaged = false;        // one of the shared objects is missing
+
+  bool is_shared() const { return revision >= 2; }
 };
 
-// One transaction, which can be repeated.
-std::string registration_script(const SourceName& source);
+// One transaction, which can be repeated. It also upgrades and repairs the shared objects. Throws
+// StoreError if the login is too privileged for the source.
+std::string registration_script(Connection& queue, const SourceName& source);
 
-// Only those that the current role has registered: another role's code is never run.
-std::vector<SourceName> registered_sources(Connection& queue);
+// A publication that would send new shared tables to its subscribers, or an empty string.
+std::string publication_of_new_tables(Connection& queue, const SourceName& source);
 
-// The last source of a schema takes the shared tables with it.
+// Only those of owners whose code the login may run. `obstacles` gets the reasons for the others.
+std::vector<SourceName> registered_sources(Connection& queue,
+                                           std::vector<std::string>* obstacles = nullptr);
+
+// The last source of a schema takes the shared objects with it.
 void unregister_source(Connection& queue, const SourceName& source);
+
+// Removes shared objects whose table of sources is missing. Returns whether there were any.
+bool remove_abandoned_objects(Connection& queue);
 
 }  // namespace ql3::cli::watch

@@ -1,19 +1,16 @@
-// Lets the other commands take the URL that "ql3 watch" was given.
+// Whether this command was pointed at a private server, although it was given the queue's URL.
 #pragma once
 
-#include "cli/command.hpp"
+#include <string>
 
 namespace ql3::cli::watch {
 
-// Points a parsed recovery command at the private server of its database, if one is running, and
-// wraps it so that its changes reach the queue's database before it exits. Dispatch commands are
-// never routed.
-Run route_command(CLI::App& command, DatabaseUse use, Run run);
+// Call it at most once, before the command runs.
+void note_routing(std::string typed_dsn);
 
-// Whether the command was pointed at a private server.
 bool is_routed();
 
-// The value of --dsn before it was routed, for the commands that ql3 suggests.
+// The value of --dsn before it was routed.
 std::string typed_dsn(const std::string& dsn);
 
 }  // namespace ql3::cli::watch

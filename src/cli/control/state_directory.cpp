@@ -11,6 +11,9 @@
 #include <libpq-fe.h>
 #include <unistd.h>
 
+#include "cli/command.hpp"
+#include "cli/control/script.hpp"
+#include "cli/presets/quoting.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/input/url_parameters.hpp"
 
@@ -30,7 +33,19 @@ std::filesystem::path default_state_base() {
   return variable("HOME") / ".local/state/ql3";
 }
 
-std::string database_identity(const std::string& dsn) {
+// An environment file or a unit file does not expand the tilde.
+std::filesystem::path expand_home(const std::filesystem::path& path) {
+  const std::string text = path.string();
+  if (!text.starts_with('~')) return path;
+  const char* const home = std::getenv("HOME");
+  if (*path.begin() != "~" || home == nullptr || *home == '\0') {
+    throw std::invalid_argument(
+        fmt::format("cannot expand the state directory {}; give an absolute path", text));
+  }
+  return home + text.substr(1);
+}
+
+std::map<std::string, std::string> connection_values(const std::string& dsn) {
   std::map<std::string, std::string> values;
   const auto add = [&values](PQconninfoOption* parsed) {
     const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> owner(parsed,
@@ -43,6 +58,11 @@ std::string database_identity(const std::string& dsn) {
   add(PQconndefaults());
   const std::string translated = input::to_libpq_dsn(dsn);
   if (!add(PQconninfoParse(translated.c_str(), nullptr))) values["dbname"] = translated;
+  return values;
+}
+
+std::string database_identity(const std::string& dsn) {
+  std::map<std::string, std::string> values = connection_values(dsn);
   if (values["dbname"].empty()) values["dbname"] = values["user"];
   // Shared poolers select the tenant by a suffix of the user name: "app.project", "app@server".
   const std::size_t suffix = values["user"].find_first_of(".@");
@@ -61,9 +81,14 @@ std::uint64_t stable_name_hash(const std::string& text) {
 }  // namespace
 
 std::filesystem::path state_directory(const std::string& base, const std::string& queue_dsn) {
-  return std::filesystem::absolute(base.empty() ? default_state_base()
-                                                : std::filesystem::path(base)) /
+  return std::filesystem::absolute(
+             expand_home(base.empty() ? default_state_base() : std::filesystem::path(base))) /
          fmt::format("{:016x}", stable_name_hash(database_identity(queue_dsn)));
+}
+
+std::string login_of(const std::string& dsn) {
+  std::map<std::string, std::string> values = connection_values(dsn);
+  return values.contains("service") ? "" : values["user"];
 }
 
 PrivateAddress::PrivateAddress(const std::filesystem::path& state)
@@ -92,6 +117,25 @@ std::string PrivateAddress::dsn(const std::string& role) const {
     if (neutral.contains(keyword)) text += fmt::format(" {}='{}'", keyword, neutral.at(keyword));
   }
   return text;
+}
+
+std::string PrivateAddress::operator_dsn(const std::string& login) const {
+  if (login == "ql3_watch") return dsn();
+  Connection server(connection_to({dsn("postgres")}));
+  query_pinned(server, fmt::format(R"(
+      SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch logins', 0));
+      DO $$ BEGIN
+        IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = {}::name) THEN
+          CREATE ROLE {} LOGIN IN ROLE ql3_watch;
+        END IF;
+      END $$)",
+                                   presets::sql_literal(login), presets::sql_identifier(login)));
+  std::string escaped;
+  for (const char character : login) {
+    if (character == '\'' || character == '\\') escaped += '\\';
+    escaped += character;
+  }
+  return dsn("'" + escaped + "'") + " options='-c role=ql3_watch'";
 }
 
 }  // namespace ql3::cli::watch

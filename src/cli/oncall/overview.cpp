@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/control/routing.hpp"
 #include "cli/oncall/dispatches.hpp"
 
 namespace ql3::cli::oncall {
@@ -35,7 +36,7 @@ void describe_kind(Overview& overview, const Row& row) {
   };
   if (!counts.supervised) {
     report("unsupervised", "No supervisor is running for ", "jobs of dead workers are not requeued",
-           {{}, "supervise", {}, {"--help"}});
+           {{}, watch::is_routed() ? "watch" : "supervise", {}, {"--help"}});
   }
   if (counts.paused) {
     report("paused", "Recovery is paused for ", row[group_paused],
@@ -105,6 +106,22 @@ void add_unmirrored_jobs(Connection& connection, Overview& overview) {
     counts.unmirrored = row.number(1);
     if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
     overview.notes.push_back(row[0] + ": ql3 watch counts healthy jobs, but does not list them");
+    if (row.has(3) && row.number(3) > 0) {
+      counts.jobs["unchecked"] += row.number(3);
+      overview.more_problems = true;
+      overview.notes.push_back(
+          fmt::format("{}: not listed, and counted as unchecked: the newest {}", row[0],
+                      counted(row.number(3), "job")));
+    }
+    if (row[4] == "true" && counts.jobs["unchecked"] > 0) {
+      overview.problems.push_back(
+          {Problem::Scope::system,
+           row[0],
+           "unreadable",
+           "Cannot see the probe's results for " + row[0],
+           "a custom probe reports only to its watcher; run this command on that host",
+           {{}, "status", {}}});
+    }
   }
 }
 
@@ -168,8 +185,12 @@ std::vector<Row> read_unmirrored_jobs(Connection& connection) {
       " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
       " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
   if (fetch(connection, find_trusted).empty()) return {};
-  return fetch(connection,
-               "SELECT kind, jobs, " + age_of("counted_at") + " FROM ql3_watch.unmirrored_jobs");
+  // A watcher of version 1.1.0 creates the view without the last two columns.
+  return fetch(
+      connection,
+      "SELECT kind, jobs, " + age_of("counted_at") +
+          ", pg_catalog.to_jsonb(u) ->> 'left_out',"
+          " pg_catalog.to_jsonb(u) ->> 'checked_elsewhere' FROM ql3_watch.unmirrored_jobs AS u");
 }
 
 Overview read_job_overview(Connection& connection) {

@@ -133,7 +133,7 @@ class SourceSetup {
     if (is_registered(source)) return false;
     const std::string script =
         bridged_
-            ? registration_script(source)
+            ? registration_script(queue_, source)
             : fmt::format(
                   "SELECT ql3.ql3_attach_source('{}', {}, {});\n", source.kind,
                   presets::sql_literal(source.view),

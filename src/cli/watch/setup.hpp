@@ -15,6 +15,7 @@ struct SetupRequest {
   std::vector<std::string> kinds;  // empty: all
   std::string view;
   std::string transition;
+  bool allow_published = false;
 };
 
 // With `bridged`, sources are registered for watchers; otherwise with the database's extension.

@@ -24,7 +24,8 @@ constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"
     " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
     " pg_catalog.current_setting('transaction_read_only') = 'on',"
-    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE')";
+    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE'),"
+    " SESSION_USER";
 
 const WebRoute& find_web_route(const Request& request) {
   for (const WebRoute& route : web_routes) {
@@ -105,7 +106,7 @@ Page Site::open_screen(const Request& request) {
   Page page = route.screen({connection, request.fields, options_.dsn});
   page.values.emplace(
       "session",
-      Values{{"role", session[0]},
+      Values{{"role", watch::is_routed() ? session[5] : session[0]},
              {"database", watch::is_routed() ? "the private server of ql3 watch" : session[1]},
              {"read_at", session[2]}});
   page.values.emplace("standby", standby);

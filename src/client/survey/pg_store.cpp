@@ -19,6 +19,8 @@ std::string select_exact_time(std::string_view column) {
   return fmt::format("pg_catalog.to_jsonb({}) OPERATOR(pg_catalog.#>>) '{{}}'", column);
 }
 
+}  // namespace
+
 const char* worker_state_name(WorkerState state) {
   switch (state) {
     case WorkerState::elsewhere: return "elsewhere";
@@ -28,8 +30,6 @@ const char* worker_state_name(WorkerState state) {
   }
   return "unknown";
 }
-
-}  // namespace
 
 Result PgSurveyStore::query(const std::string& statement, const std::vector<Parameter>& parameters,
                             Clock::Length limit) {

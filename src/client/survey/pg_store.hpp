@@ -10,6 +10,9 @@
 
 namespace ql3 {
 
+// As ql3.workers shows it.
+const char* worker_state_name(WorkerState state);
+
 // Reads a server's clock with `query`, which runs the statement that it is given.
 DatabaseTime measure_database_time(const std::function<Result(const char*)>& query);
 

@@ -1,27 +1,12 @@
 #include "pg/source/survey.hpp"
 
+#include "core/worker_columns.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/source/plans.hpp"
 
 namespace ql3::pg {
 
 namespace {
-
-// A longer identity is reported as an empty one. Its jobs are then checked under a claim, from the whole row.
-constexpr int worker_key_max = 2048;
-
-constexpr const char* identity_columns[] = {"worker_name",
-                                            "host",
-                                            "pid",
-                                            "pod",
-                                            "namespace",
-                                            "pod_uid",
-                                            "boot_id",
-                                            "pid_namespace",
-                                            "incarnation",
-                                            "incarnation_state",
-                                            "incarnation_status",
-                                            "started_at"};
 
 Oid optional_column_type(Oid relation, const char* column) {
   AttrNumber const number = get_attnum(relation, column);

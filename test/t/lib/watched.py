@@ -96,6 +96,15 @@ class Watched:
         assert process.poll() is None, process.output()
         return process
 
+    def on_host(self, name):
+        """The environment of a host with its own disk."""
+        return {"QL3_STATE_DIR": SCRATCH / f"{self.database}-{name}", "TMPDIR": SCRATCH}
+
+    def url_as(self, role, attributes="IN ROLE app"):
+        """Creates the login."""
+        self.admin.rows(f"DROP ROLE IF EXISTS {role}; CREATE ROLE {role} LOGIN {attributes}")
+        return self.url.replace(f"app:{PASSWORD}@", f"{role}@")
+
     def data(self):
         (found,) = self.state.glob("*/data")
         return found

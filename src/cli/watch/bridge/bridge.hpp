@@ -2,12 +2,14 @@
 // bridge_survey.cpp reads workers, sightings and presence; bridge_claims.cpp claims and concludes.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/source.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/survey/pg_store.hpp"
@@ -19,7 +21,9 @@ namespace ql3::cli::watch {
 class Bridge final : public SurveyStore, public ClaimStore {
  public:
   Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
-         const std::vector<Source>& sources);
+         const std::vector<Source>& sources, std::string watcher, Findings& findings);
+
+  bool is_locked_out() const { return queue_.is_locked_out() || heartbeats_locked_out_; }
 
   // A Presence::Exchange: watchers with separate control databases meet in the queue's database.
   std::vector<std::string> heartbeat(const std::string& owner, const Presence::Duty& duty);
@@ -29,13 +33,15 @@ class Bridge final : public SurveyStore, public ClaimStore {
   JobsByWorker read_jobs(const std::string& kind, const SurveyPosition& from,
                          std::span<const std::string> workers) override;
   bool report(const std::string& owner, const std::string& kind, std::chrono::seconds valid_for,
-              const WorkerResults& results) override {
-    return surveys_.report(owner, kind, valid_for, results);
-  }
+              const WorkerResults& results) override;
   SightingsByName read_sightings(const std::string& kind,
                                  std::span<const std::string> names) override;
   void record_sightings(const std::string& kind, const SightingsByName& sightings,
                         std::span<const std::string> used_names) override;
+  void listen_for_exits() override { queue_.listen(exit_channel); }
+  bool await_exit(Clock::Time until, std::stop_token stop) override {
+    return queue_.await_notification(until, std::move(stop));
+  }
 
   std::vector<ClaimedTarget> claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
                                         const ClaimToken& token, Clock::Length limit) override;
@@ -68,14 +74,19 @@ class Bridge final : public SurveyStore, public ClaimStore {
     Parameter json;
   };
 
+  // A failure makes the kind unreadable, until the same read succeeds.
+  Result read(const Source& source, Findings::Read what, const std::string& statements);
   void refresh(const Source& source, FreshRows& rows);
   std::map<std::string, std::string> confirm(const Source& source, const FreshRows& named,
                                              const std::vector<ClaimedTarget>& claimed);
 
   std::map<std::string, Source> sources_;
+  const std::string watcher_;
+  Findings& findings_;
   const ConnectionOptions queue_options_;
   Remote queue_;
   std::optional<Remote> heartbeats_;
+  std::atomic<bool> heartbeats_locked_out_ = false;
   PgSurveyStore surveys_;
   PgClaimStore claims_;
   Connection control_;

@@ -11,18 +11,36 @@
 namespace ql3::cli::watch {
 
 Bridge::Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
-               const std::vector<Source>& sources)
-    : queue_options_(queue), queue_(queue), surveys_(control), claims_(control), control_(control) {
+               const std::vector<Source>& sources, std::string watcher, Findings& findings)
+    : watcher_(std::move(watcher)),
+      findings_(findings),
+      queue_options_(queue),
+      queue_(queue),
+      surveys_(control),
+      claims_(control),
+      control_(control) {
   for (const Source& source : sources) sources_.emplace(source.kind, source);
+}
+
+Result Bridge::read(const Source& source, Findings::Read what, const std::string& statements) {
+  try {
+    Result rows = queue_.call(source, statements);
+    findings_.note_success(source.kind, what);
+    return rows;
+  } catch (const StoreError& error) {
+    findings_.note_failure(source.kind, what, failure_reason(error));
+    throw;
+  }
 }
 
 // A failure leaves `rows.json` empty, so it confirms no claim and does not affect other kinds.
 void Bridge::refresh(const Source& source, FreshRows& rows) {
   const std::string jobs = source.jobs_where(
       fmt::format("s.id = ANY ({}::{}[]) AND (s.lost_at = ANY ({}::timestamptz[]))",
-                  array_literal(rows.ids), source.id_type, array_literal(rows.lost_ats)));
+                  array_literal(rows.ids), source.types.at("id"), array_literal(rows.lost_ats)));
   try {
-    const Result fresh = queue_.call(fmt::format("SELECT json_agg(job) FROM ({}) AS job", jobs));
+    const Result fresh = read(source, Findings::Read::claimed_jobs,
+                              fmt::format("SELECT json_agg(job) FROM ({}) AS job", jobs));
     const Parameter parameters[] = {source.kind, fresh.optional_text(0, 0),
                                     array_parameter(rows.ids)};
     control_.query(R"(
@@ -69,6 +87,13 @@ std::map<std::string, std::string> Bridge::confirm(const Source& source, const F
 // The mirror only selects the jobs. A probe always gets a row that was read during this call.
 std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
                                               const ClaimToken& token, Clock::Length limit) {
+  for (const auto& [kind, source] : sources_) {
+    findings_.note_claim(kind);
+    // An unreadable kind offers no job, so nothing else would repeat that read.
+    FreshRows none;
+    if (findings_.summary(kind).failures.contains(Findings::Read::claimed_jobs))
+      refresh(source, none);
+  }
   std::map<std::string, FreshRows> named;
   for (std::size_t at = 0; at < jobs.ids.size(); ++at) {
     named[jobs.kinds[at]].ids.push_back(jobs.ids[at]);
@@ -107,8 +132,8 @@ std::vector<Concluded> Bridge::conclude_page(const Holder& holder,
       positions.push_back(at);
     }
     if (ids.empty()) continue;
-    const auto outcomes = send_verdicts(control_, queue_, source,
-                                        take_verdicts(control_, source, array_parameter(ids)));
+    const auto outcomes = send_verdicts(
+        control_, queue_, source, take_verdicts(control_, source, array_parameter(ids), watcher_));
     for (const std::size_t at : positions) {
       const auto outcome = outcomes.find(conclusions[at].held.id);
       results[at] = outcome == outcomes.end() ? Concluded::stale : outcome->second;

@@ -15,39 +15,52 @@ constexpr const char* remote_time_format = R"('YYYY-MM-DD"T"HH24:MI:SS.US"Z"')";
 }  // namespace
 
 DatabaseTime Bridge::read_clock() {
-  return measure_database_time([this](const char* statement) { return queue_.call(statement); });
+  return measure_database_time(
+      [this](const char* statement) { return queue_.call({}, statement); });
 }
 
-SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& /*from*/) {
-  const Result rows = queue_.call(sources_.at(kind).by_worker(fmt::format(
-      "count(*), to_char(min(started), {0}), to_char(max(started), {0})", remote_time_format)));
+SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& from) {
+  const Source& source = sources_.at(kind);
+  findings_.note_survey(kind);
+  const std::string workers = source.by_worker(fmt::format(
+      "count(*), to_char(min(started), {0}), to_char(max(started), {0})", remote_time_format));
+  const Result rows =
+      read(source, Findings::Read::workers,
+           fmt::format("{} WITH {} SELECT *, {} FROM ({}) AS workers", Source::batch_settings(from),
+                       source.batch_tables(from), Source::next_position, workers));
   SurveyBatch batch;
   for (int row = 0; row < rows.rows(); ++row) {
     batch.workers.emplace_back(
         rows.text(row, 0),
         Workload{rows.integer(row, 1), rows.optional_text(row, 2), rows.optional_text(row, 3)});
+    if (!rows.is_null(row, 5)) {
+      batch.next = SurveyPosition{rows.optional_text(row, 4), rows.optional_text(row, 5)};
+    }
   }
   return batch;
 }
 
 JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& from,
                                std::span<const std::string> workers) {
+  const Source& source = sources_.at(kind);
+  const Result rows = read(
+      source, Findings::Read::jobs,
+      fmt::format(
+          R"({} WITH {}, held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
+         SELECT worker, id::text, to_jsonb(lost_at) #>> '{{}}', to_char(started, {}),
+                '' IN (TABLE held) OR id::text IN (TABLE held)
+           FROM ({}) AS workers, unnest(ids, lost_ats, starts) AS job (id, lost_at, started)
+          WHERE worker = ANY ({}::text[]) ORDER BY job.lost_at, job.id)",
+          Source::batch_settings(from), source.batch_tables(from), source.schema, kind,
+          remote_time_format,
+          source.by_worker(
+              "array_agg(id) AS ids, array_agg(lost_at) AS lost_ats, array_agg(started) AS starts"),
+          array_literal(workers)));
   // Only a mirrored job can be claimed already, or be waiting for a retry.
   std::map<std::pair<std::string, std::string>, Claimable> hints;
   for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
     for (const SurveyedJob& job : mirrored.second) hints[{job.id, job.lost_at}] = job.claimable;
   }
-  const Source& source = sources_.at(kind);
-  const Result rows = queue_.call(fmt::format(
-      R"(WITH held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
-         SELECT worker, id::text, to_jsonb(lost_at) #>> '{{}}', to_char(started, {}),
-                '' IN (TABLE held) OR id::text IN (TABLE held)
-           FROM ({}) AS workers, unnest(ids, lost_ats, starts) AS job (id, lost_at, started)
-          WHERE worker = ANY ({}::text[]) ORDER BY job.lost_at, job.id)",
-      source.schema, kind, remote_time_format,
-      source.by_worker(
-          "array_agg(id) AS ids, array_agg(lost_at) AS lost_ats, array_agg(started) AS starts"),
-      array_literal(workers)));
   JobsByWorker jobs;
   for (int row = 0; row < rows.rows(); ++row) {
     SurveyedJob job{std::string(rows.text(row, 1)), std::string(rows.text(row, 2)),
@@ -60,9 +73,16 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
   return jobs;
 }
 
+bool Bridge::report(const std::string& owner, const std::string& kind,
+                    std::chrono::seconds valid_for, const WorkerResults& results) {
+  findings_.note_results(kind, results, valid_for);
+  return surveys_.report(owner, kind, valid_for, results);
+}
+
 SightingsByName Bridge::read_sightings(const std::string& kind,
                                        std::span<const std::string> names) {
   const Result rows = queue_.call(
+      sources_.at(kind),
       fmt::format("SELECT name, place, facts FROM {}.ql3_watch_sightings"
                   " WHERE kind = '{}' AND name = ANY ({}::text[]) ORDER BY name, seen_at, place",
                   sources_.at(kind).schema, kind, array_literal(names)));
@@ -84,7 +104,8 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
       facts.push_back(sighting.facts);
     }
   }
-  queue_.call(fmt::format(R"(
+  queue_.call(sources_.at(kind),
+              fmt::format(R"(
       SET LOCAL lock_timeout = '2s';
       SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch sightings', 0));
       INSERT INTO {0} SELECT '{1}', * FROM unnest({2}::text[], {3}::text[], {4}::text[])
@@ -103,8 +124,10 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
 
 std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
   if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
+  heartbeats_locked_out_ = heartbeats_->is_locked_out();
   // A frozen watcher sends no heartbeat, but keeps its session, which is named after it.
   const Result rows = heartbeats_->call(
+      sources_.at(duty.kind),
       fmt::format(R"(
       INSERT INTO {0} VALUES ('{1}', {2}, {3})
           ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();

@@ -13,10 +13,10 @@ namespace {
 Parameter apply_in_queue(Remote& queue, const Source& source, const std::string& verdicts) {
   try {
     return queue
-        .call(fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
-                          " FROM {}.ql3_watch_apply('{}'::text, {}::jsonb, {}::text)",
-                          source.schema, source.kind, presets::sql_literal(verdicts),
-                          presets::sql_literal(source.transition)))
+        .call(source, fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
+                                  " FROM {}.ql3_watch_apply('{}'::text, {}::jsonb, {}::text)",
+                                  source.schema, source.kind, presets::sql_literal(verdicts),
+                                  presets::sql_literal(source.transition)))
         .optional_text(0, 0);
   } catch (const StoreError& error) {
     log::warn("{}: verdicts were not confirmed, so their jobs will be checked again: {}",
@@ -27,9 +27,11 @@ Parameter apply_in_queue(Remote& queue, const Source& source, const std::string&
 
 }  // namespace
 
-Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids) {
-  const Parameter parameters[] = {source.kind, ids};
-  return control.query("SELECT ql3_watch.take_verdicts($1, $2)", parameters, control_call_limit)
+Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids,
+                        const std::string& watcher) {
+  const Parameter parameters[] = {source.kind, ids, watcher};
+  return control
+      .query("SELECT ql3_watch.take_signed_verdicts($1, $2, $3)", parameters, control_call_limit)
       .optional_text(0, 0);
 }
 

@@ -13,7 +13,8 @@ namespace ql3::cli::watch {
 inline constexpr Clock::Length control_call_limit = std::chrono::seconds(10);
 
 // A JSON array, or nothing. `ids` is an array parameter; NULL selects the verdicts of operators.
-Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids);
+Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids,
+                        const std::string& watcher);
 
 // For verdicts that were taken and cannot be sent. Their jobs are checked again.
 void discard_verdicts(Connection& control, const Source& source, const Parameter& verdicts);

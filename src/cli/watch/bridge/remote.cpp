@@ -1,95 +1,78 @@
 #include "cli/watch/bridge/remote.hpp"
 
-#include <memory>
-#include <utility>
+#include <algorithm>
 
-#include <poll.h>
-
+#include "cli/control/script.hpp"
 #include "cli/presets/quoting.hpp"
-#include "client/input/connection_string.hpp"
-#include "client/store_error.hpp"
 
 namespace ql3::cli::watch {
 
 namespace {
 
 constexpr Clock::Length remote_call_limit = std::chrono::seconds(5);
+// A provider's proxy can reject logins for a moment while a secret rotates.
+constexpr Clock::Length login_patience = std::chrono::seconds(15);
 
 // With row_security off, a policy that could hide jobs raises an error instead.
 constexpr const char* remote_call_start =
-    "BEGIN ISOLATION LEVEL READ COMMITTED;"
+    "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
     "SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL row_security = off;"
     "SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '4s'; SET LOCAL jit = off;"
     // Side tables that were analyzed while empty would get a quadratic plan.
     "SET LOCAL enable_material = off;"
     "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, YMD';"
-    "SET LOCAL IntervalStyle = postgres; SHOW transaction_read_only;";
-
-StoreError broken_remote_link() {
-  return {StoreCode::lost_reply, "the connection to the queue's database broke"};
-}
-
-StoreError remote_error_of(const PGresult* result) {
-  const auto part = [result](int code) -> std::string {
-    const char* const value = PQresultErrorField(result, code);
-    return value == nullptr ? "" : value;
-  };
-  if (part(PG_DIAG_SQLSTATE).empty()) return broken_remote_link();
-  return {part(PG_DIAG_SQLSTATE),
-          ServerText{part(PG_DIAG_MESSAGE_PRIMARY), part(PG_DIAG_MESSAGE_DETAIL),
-                     part(PG_DIAG_MESSAGE_HINT)}};
-}
+    "SET LOCAL IntervalStyle = postgres;"
+    "DO $$ BEGIN IF current_setting('transaction_read_only') = 'on' THEN"
+    " RAISE read_only_sql_transaction; END IF; END $$;";
 
 }  // namespace
 
-Remote::Remote(ConnectionOptions options) : options_(std::move(options)) {
-  options_.dsn = input::to_libpq_dsn(options_.dsn);
-}
-
-Result Remote::call(const std::string& statements) {
+// An error of a statement keeps the session: after a password has changed, no new one can be had.
+Result Remote::call(const SourceName& source, const std::string& statements) {
   const std::lock_guard lock(mutex_);
-  if (!link_) link_ = open_libpq(options_, remote_call_limit, "UTF8");
   try {
-    return exchange(remote_call_start + statements + ";COMMIT");
-  } catch (...) {
-    // This ends the transaction, and the next call may find a new primary.
-    link_.reset();
-    throw;
+    Result rows = connection_.query_script(
+        remote_call_start + set_local_role(source.owner) + statements, remote_call_limit);
+    rejected_since_.reset();
+    return rows;
+  } catch (const StoreError& error) {
+    note_failure(error);
+    if (error.code() == StoreCode::lost_reply && error.sqlstate().empty()) {
+      throw StoreError(StoreCode::lost_reply, "the queue's database did not respond");
+    }
+    if (error.sqlstate() != "25006") throw;
+    connection_.drop();  // the next call may find a new primary
+    throw StoreError(StoreCode::read_only, "the queue's database is read-only");
   }
 }
 
-void Remote::wait_for_result(Clock::Time deadline) {
-  while (PQisBusy(link_.get()) != 0) {
-    const int unsent = PQflush(link_.get());
-    if (unsent < 0) throw broken_remote_link();
-    if (PQisBusy(link_.get()) == 0) return;
-    if (BootClock::now() >= deadline) {
-      throw StoreError(StoreCode::lost_reply, "the queue's database did not respond in time");
-    }
-    pollfd socket{PQsocket(link_.get()), POLLIN, 0};
-    if (unsent > 0) socket.events |= POLLOUT;
-    poll(&socket, 1, 100);
-    if (PQconsumeInput(link_.get()) == 0) throw broken_remote_link();
+void Remote::note_failure(const StoreError& error) {
+  if (!is_login_rejection(error)) return rejected_since_.reset();
+  if (!rejected_since_) rejected_since_ = BootClock::now();
+  if (BootClock::now() - *rejected_since_ > login_patience) locked_out_ = true;
+}
+
+void Remote::listen(const std::string& channel) {
+  const std::lock_guard lock(mutex_);
+  try {
+    connection_.listen(channel, remote_call_limit);
+  } catch (const StoreError&) {
+    // The call that follows reports the outage.
   }
 }
 
-Result Remote::exchange(const std::string& script) {
-  const Clock::Time deadline = BootClock::now() + remote_call_limit;
-  if (PQsendQuery(link_.get(), script.c_str()) == 0) throw broken_remote_link();
-  std::shared_ptr<PGresult> rows;
-  for (;;) {
-    wait_for_result(deadline);
-    const std::shared_ptr<PGresult> next(PQgetResult(link_.get()), PQclear);
-    if (!next) break;
-    if (PQresultStatus(next.get()) == PGRES_COMMAND_OK) continue;
-    if (PQresultStatus(next.get()) != PGRES_TUPLES_OK) throw remote_error_of(next.get());
-    if (!rows && Result(next).text(0, 0) != "off") {
-      throw StoreError(StoreCode::read_only, "the queue's database is read-only");
-    }
-    rows = next;
-  }
-  if (PQtransactionStatus(link_.get()) != PQTRANS_IDLE) throw broken_remote_link();
-  return Result(rows);
+bool Remote::await_notification(Clock::Time until, std::stop_token stop) {
+  const std::lock_guard lock(mutex_);
+  return connection_.await_notification(until, std::move(stop));
+}
+
+// A failed connection has no SQLSTATE. These are the phrases of open_libpq().
+bool is_login_rejection(const StoreError& error) {
+  const auto phrases = {"authentication failed", "a password is needed", "may not log in"};
+  return error.code() == StoreCode::unreachable &&
+         std::any_of(phrases.begin(), phrases.end(), [&](const char* phrase) {
+           return std::string_view(error.what()).ends_with(phrase);
+         });
 }
 
 std::string array_literal(std::span<const std::string> elements) {

@@ -2,33 +2,46 @@
 // a queue whose database has no extension. See docs/managed.md.
 #pragma once
 
+#include <atomic>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 
-#include "client/database/libpq_connect.hpp"
+#include "cli/control/registration.hpp"
 #include "client/connection.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::watch {
 
-// Connection::query() sends a single statement, which cannot set its own statement_timeout. Here,
-// each call is one transaction with pinned settings and one round trip, also through a pooler.
+// Each call is one transaction with pinned settings and one round trip, also through a pooler.
 // Thread rule: any thread.
 class Remote {
  public:
-  explicit Remote(ConnectionOptions options);
+  explicit Remote(ConnectionOptions options) : connection_(std::move(options)) {}
 
-  // Returns the rows of the last SELECT. Throws StoreError, also if the server is read-only.
-  Result call(const std::string& statements);
+  // Runs as the owner of the source's shared tables, and returns the rows of the last SELECT.
+  // Throws StoreError, also if the server is read-only.
+  Result call(const SourceName& source, const std::string& statements);
+
+  // See Connection. Other calls wait for await_notification().
+  void listen(const std::string& channel);
+  bool await_notification(Clock::Time until, std::stop_token stop);
+
+  // Whether the server has rejected every login for so long that a rotation must be the cause.
+  bool is_locked_out() const { return locked_out_; }
 
  private:
-  Result exchange(const std::string& script);
-  void wait_for_result(Clock::Time deadline);
+  void note_failure(const StoreError& error);
 
   std::mutex mutex_;
-  ConnectionOptions options_;
-  LibpqConnection link_{nullptr, PQfinish};
+  Connection connection_;
+  std::optional<Clock::Time> rejected_since_;
+  std::atomic<bool> locked_out_ = false;
 };
+
+// Whether the server was reached, and rejected the role or its password.
+bool is_login_rejection(const StoreError& error);
 
 std::string array_literal(std::span<const std::string> elements);
 

@@ -1,74 +1,118 @@
 #include "cli/watch/bridge/source.hpp"
 
-#include <algorithm>
-#include <map>
 #include <stdexcept>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/control/privileges.hpp"
 #include "cli/presets/quoting.hpp"
 #include "core/limits.hpp"
+#include "core/worker_columns.hpp"
 
 namespace ql3::cli::watch {
 
 namespace {
-
-// The same as in src/pg/source/survey.cpp.
-constexpr const char* worker_key_columns[] = {"worker_name",
-                                              "host",
-                                              "pid",
-                                              "pod",
-                                              "namespace",
-                                              "pod_uid",
-                                              "boot_id",
-                                              "pid_namespace",
-                                              "incarnation",
-                                              "incarnation_state",
-                                              "incarnation_status",
-                                              "started_at"};
 
 // The extension skips other rows too.
 std::string usable_job_condition() {
   return fmt::format("s.lost_at IS NOT NULL AND octet_length(s.id::text) BETWEEN 1 AND {}", id_max);
 }
 
+std::string select_batch(const Source& source, const std::string& columns,
+                         const SurveyPosition& from) {
+  std::string condition = usable_job_condition();
+  if (from.lost_at && from.id) {
+    condition += fmt::format(" AND (s.lost_at, s.id) > ({}::timestamptz, {}::{})",
+                             presets::sql_literal(*from.lost_at), presets::sql_literal(*from.id),
+                             source.types.at("id"));
+  }
+  return fmt::format("SELECT {} FROM {} AS s WHERE {} ORDER BY s.lost_at, s.id LIMIT {}", columns,
+                     source.view, condition, Source::batch_size);
+}
+
+// A start time of another type cannot be aggregated, so it stays part of the identity.
+std::vector<std::string> key_columns_of(const Source& source) {
+  std::vector<std::string> found;
+  for (const std::string column : identity_columns) {
+    if (source.has(column) && (column != "started_at" || !source.has_start_time)) {
+      found.push_back(column);
+    }
+  }
+  return found;
+}
+
+// The column in a form that groups by its exact value, whatever its type and collation.
+std::string groupable_column(const Source& source, const std::string& column) {
+  const std::string& type = source.types.at(column);
+  std::string value = "s." + column;
+  if (type == "text" || type == "character varying") {
+    value += " COLLATE \"C\"";
+  } else if (type != "smallint" && type != "integer" && type != "bigint" && type != "uuid") {
+    value = "to_jsonb(" + value + ")";
+  }
+  // Presets derive host and pid from the name, and probes parse the name themselves.
+  if (source.has("worker_name") && (column == "host" || column == "pid")) {
+    return fmt::format("CASE WHEN s.worker_name IS NULL THEN {} END", value);
+  }
+  return value;
+}
+
+// Citus renames the keys of to_jsonb(s.*) to f1, f2 and so on. A function takes 100 arguments.
+std::string additional_columns_json(const std::vector<std::string>& columns) {
+  constexpr std::size_t pairs_max = 50;
+  std::string json = "jsonb_build_object(";
+  for (std::size_t at = 0; at < columns.size(); ++at) {
+    if (at > 0) json += at % pairs_max == 0 ? ") || jsonb_build_object(" : ", ";
+    json += presets::sql_literal(columns[at]) + ", s." + presets::sql_identifier(columns[at]);
+  }
+  return json + ")";
+}
+
 }  // namespace
 
-bool Source::has(const std::string& column) const {
-  return std::find(columns.begin(), columns.end(), column) != columns.end();
+bool Source::names_workers() const {
+  return has("worker_name") || has("incarnation_state") || has("pod") || has("host");
+}
+
+// If many jobs have the same lost_at, the planner expects few after the position, and sorts them
+// all for each batch.
+std::string Source::batch_settings(const SurveyPosition& from) {
+  return from.id ? "SET LOCAL enable_sort = off;" : "";
+}
+
+std::string Source::batch_tables(const SurveyPosition& from) const {
+  std::string selected = fmt::format("s.id, s.lost_at, {} AS started",
+                                     has_start_time ? "s.started_at" : "NULL::timestamptz");
+  for (const std::string& column : key_columns_of(*this)) {
+    selected += fmt::format(", {} AS {}", groupable_column(*this, column), column);
+  }
+  return fmt::format(
+      "batch AS MATERIALIZED ({}), batch_end AS MATERIALIZED ("
+      "SELECT to_jsonb(lost_at) #>> '{{}}' AS lost_at, id::text FROM batch OFFSET {})",
+      select_batch(*this, selected, from), batch_size - 1);
 }
 
 std::string Source::by_worker(const std::string& aggregates) const {
-  std::string selected;
-  std::vector<std::string> pairs, groups;
-  for (const std::string column : worker_key_columns) {
-    if (!has(column) || (column == "started_at" && has_start_time)) continue;
-    const bool is_derived = has("worker_name") && (column == "host" || column == "pid");
-    selected += is_derived
-                    ? fmt::format(", CASE WHEN s.worker_name IS NULL THEN s.{0} END AS {0}", column)
-                    : ", s." + column;
-    pairs.push_back(fmt::format("'{0}', {0}", column));
-    groups.push_back(column);
-  }
+  std::vector<std::string> pairs, groups = key_columns_of(*this);
+  for (const std::string& column : groups) pairs.push_back(fmt::format("'{0}', {0}", column));
   if (groups.empty()) groups.emplace_back("()");
   const std::string key =
       fmt::format("jsonb_strip_nulls(jsonb_build_object({}))::text", fmt::join(pairs, ", "));
   // OFFSET 0 keeps conditions on the key from being evaluated for each job.
   return fmt::format(
-      "SELECT CASE WHEN octet_length({0}) <= 2048 THEN {0} ELSE '{{}}' END AS worker, {1}"
-      " FROM (SELECT s.id, s.lost_at, {2} AS started{3} FROM {4} AS s WHERE {5}) AS job"
-      " GROUP BY {6} HAVING count(*) > 0 OFFSET 0",
-      key, aggregates, has_start_time ? "s.started_at" : "NULL::timestamptz", selected, view,
-      usable_job_condition(), fmt::join(groups, ", "));
+      "SELECT CASE WHEN octet_length({0}) <= {1} THEN {0} ELSE '{{}}' END AS worker, {2}"
+      " FROM batch GROUP BY {3} HAVING count(*) > 0 OFFSET 0",
+      key, worker_key_max, aggregates, fmt::join(groups, ", "));
 }
 
-std::string Source::jobs_where(const std::string& condition) const {
+std::string Source::jobs_where(const std::string& condition,
+                               const std::optional<SurveyPosition>& from) const {
   return fmt::format(
-      "SELECT s.id::text, s.run_id::text, s.status::text, s.created_at, s.lost_at,"
-      " to_jsonb(s.*) - '{{id,run_id,status,created_at,lost_at}}'::text[] AS source,"
+      "SELECT s.id::text, s.run_id::text, s.status::text, s.created_at, s.lost_at, {} AS source,"
       " hashtextextended((s.*)::text, 0) AS hash FROM {} AS s WHERE {} AND {}",
-      view, usable_job_condition(), condition);
+      additional_columns_json(columns), from ? "(" + select_batch(*this, "*", *from) + ")" : view,
+      usable_job_condition(), condition);
 }
 
 SourceName resolve_source(Connection& queue, const std::string& kind, const std::string& view,
@@ -95,6 +139,7 @@ SourceName resolve_source(Connection& queue, const std::string& kind, const std:
 
 Source describe_source(Remote& queue, const SourceName& name) {
   const Result rows = queue.call(
+      name,
       fmt::format("SELECT attname, format_type(atttypid, NULL) FROM pg_attribute"
                   " WHERE attrelid = (SELECT typrelid FROM pg_type WHERE oid = pg_typeof(NULL::{}))"
                   " AND attnum > 0 AND NOT attisdropped",
@@ -103,7 +148,7 @@ Source describe_source(Remote& queue, const SourceName& name) {
   for (int row = 0; row < rows.rows(); ++row) types.emplace(rows.text(row, 0), rows.text(row, 1));
 
   const std::string time_type = "timestamp with time zone";
-  Source source{name, types["id"], {}};
+  Source source{name, types, {}};
   for (const std::string column : {"id", "run_id", "status", "created_at", "lost_at"}) {
     if (types[column].empty()) {
       throw std::invalid_argument(fmt::format("{} has no column \"{}\"", name.view, column));
@@ -117,6 +162,17 @@ Source describe_source(Remote& queue, const SourceName& name) {
   for (const auto& column : types) source.columns.push_back(column.first);
   source.has_start_time = types["started_at"] == time_type;
   return source;
+}
+
+std::vector<Source> describe_sources(const ConnectionOptions& queue,
+                                     const std::vector<SourceName>& names) {
+  Connection catalog(queue);
+  for (const SourceName& name : names) require_safe_login(catalog, name);
+  catalog.drop();
+  Remote remote(queue);
+  std::vector<Source> sources;
+  for (const SourceName& name : names) sources.push_back(describe_source(remote, name));
+  return sources;
 }
 
 }  // namespace ql3::cli::watch

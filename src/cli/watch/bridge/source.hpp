@@ -1,25 +1,43 @@
 // A source in the queue's database.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/control/registration.hpp"
 #include "cli/watch/bridge/remote.hpp"
+#include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {
 
+// Its queries follow those in src/pg/source/survey.cpp.
 struct Source : SourceName {
-  std::string id_type;
-  std::vector<std::string> columns;  // beyond the required five
-  bool has_start_time = false;       // started_at is a timestamptz
+  // The jobs that one statement reads, in the order of lost_at and id.
+  static constexpr int batch_size = 20'000;
+  // Two columns with the position after the batch. They are NULL after the last one.
+  static constexpr const char* next_position =
+      "(SELECT lost_at FROM batch_end), (SELECT id FROM batch_end)";
 
-  bool has(const std::string& column) const;
-  // A query with a row per worker: its key `worker`, exactly as ql3_survey builds it, and these
-  // aggregates of the columns id, lost_at and started.
+  std::map<std::string, std::string> types;  // by column
+  std::vector<std::string> columns;          // beyond the required five
+  bool has_start_time = false;               // started_at is a timestamptz
+
+  bool has(const std::string& column) const { return types.contains(column); }
+  // Whether the built-in probes can find a job's worker.
+  bool names_workers() const;
+
+  // Statements that must precede a query on the batch.
+  static std::string batch_settings(const SurveyPosition& from);
+  // The WITH queries that by_worker() and next_position read.
+  std::string batch_tables(const SurveyPosition& from) const;
+  // A query with a row per worker of the batch: its key `worker`, exactly as ql3_survey builds it,
+  // and these aggregates of the columns id, lost_at and started.
   std::string by_worker(const std::string& aggregates) const;
-  // A query with the mirror rows of the jobs `s` that meet the condition.
-  std::string jobs_where(const std::string& condition) const;
+  // A query with the mirror rows of the jobs `s` that meet the condition, in one batch or in all.
+  std::string jobs_where(const std::string& condition,
+                         const std::optional<SurveyPosition>& from = {}) const;
 };
 
 // Finds a view and function of the user's own through the session's search path.
@@ -28,5 +46,9 @@ SourceName resolve_source(Connection& queue, const std::string& kind, const std:
 
 // Reads the view's columns. Throws std::invalid_argument if it cannot be a source.
 Source describe_source(Remote& queue, const SourceName& name);
+
+// The same for sources that are about to be read. Throws StoreError if the login is too privileged.
+std::vector<Source> describe_sources(const ConnectionOptions& queue,
+                                     const std::vector<SourceName>& names);
 
 }  // namespace ql3::cli::watch

@@ -1,6 +1,8 @@
 #include "cli/watch/bridge/synchronizer.hpp"
 
 #include <algorithm>
+#include <csignal>
+#include <stdexcept>
 #include <utility>
 
 #include <fmt/format.h>
@@ -8,60 +10,81 @@
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/outbox.hpp"
+#include "cli/watch/bridge/pull.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {
 
 namespace {
 
+constexpr Clock::Length synchronizer_step = std::chrono::milliseconds(250);
 constexpr Clock::Length pull_pause_min = std::chrono::seconds(1);
 constexpr Clock::Length pull_pause_max = std::chrono::seconds(8);
 constexpr int pull_pause_factor = 20;
+// A mirror is unreadable 30 seconds after a pull.
+constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
 
-constexpr const char* mirror_contents_query = R"(
-SELECT ARRAY(SELECT hash FROM ql3_watch.jobs WHERE kind = $1),
-       ARRAY(SELECT pg_catalog.hashtextextended(worker, 0) FROM ql3.workers
-              WHERE kind = $1 AND fresh AND state = 'alive'
-                AND alive_after IS NULL AND alive_before IS NULL),
-       ARRAY(SELECT id FROM ql3_watch.requests WHERE kind = $1 AND id IS NOT NULL))";
-
-// Only new and changed rows travel. The jobs of live workers are merely counted.
-constexpr const char* mirror_pull_query = R"(
-WITH listed AS MATERIALIZED (
-  SELECT id, NOT alive OR id::text IN (SELECT unnest({requested}::text[]) UNION ALL
-           SELECT id FROM {schema}.ql3_watch_holds WHERE kind = '{kind}') AS wanted
-    FROM (SELECT hashtextextended(worker, 0) = ANY ({alive}::bigint[]) AS alive, unnest(ids) AS id
-            FROM ({workers}) AS workers) AS jobs
-), difference AS (
-  SELECT to_json(job) AS fresh, known AS gone
-    FROM ({jobs}) AS job FULL JOIN unnest({known}::bigint[]) AS known ON known = job.hash
-   WHERE known IS NULL OR job.hash IS NULL)
-SELECT to_json(ARRAY(SELECT fresh FROM difference WHERE gone IS NULL LIMIT 10000)),
-       ARRAY(SELECT gone FROM difference WHERE gone IS NOT NULL),
-       (SELECT count(*) FROM listed WHERE NOT wanted))";
+// A long pull is followed by a rest, also if it failed: the queue's server may be overloaded.
+Clock::Time next_pull(Clock::Time started) {
+  const Clock::Length length = BootClock::now() - started;
+  return started + std::max(std::clamp<Clock::Length>(pull_pause_factor * length, pull_pause_min,
+                                                      pull_pause_max),
+                            length + std::min(2 * length, long_pull_rest_max));
+}
 
 }  // namespace
 
 Synchronizer::Synchronizer(ConnectionOptions queue, ConnectionOptions control,
-                           const std::vector<Source>& sources)
-    : queue_(std::move(queue)), control_(std::move(control)) {
-  for (const Source& source : sources) {
-    kinds_.push_back({source});
-    unmirrored_[source.kind] = false;
+                           const std::vector<Source>& sources, Participant self, Findings& findings)
+    : self_(std::move(self)),
+      findings_(findings),
+      queue_(std::move(queue)),
+      control_(std::move(control)) {
+  for (const Source& source : sources) kinds_.emplace_back(*this, source);
+}
+
+Synchronizer::~Synchronizer() {
+  thread_.reset();
+  for (Tracked& kind : kinds_) {
+    if (kind.failure.empty()) kind.sharing.announce_stop();
   }
 }
 
 bool Synchronizer::has_unmirrored_jobs() const {
-  return std::any_of(unmirrored_.begin(), unmirrored_.end(),
-                     [](const auto& kind) { return kind.second.load(); });
+  return std::any_of(kinds_.begin(), kinds_.end(),
+                     [](const Tracked& kind) { return kind.has_unmirrored_jobs.load(); });
+}
+
+bool Synchronizer::is_detached(const std::string& kind) const {
+  return std::any_of(kinds_.begin(), kinds_.end(), [&](const Tracked& each) {
+    return each.source.kind == kind && each.is_detached;
+  });
 }
 
 Result Synchronizer::control(const char* statement, const std::vector<Parameter>& parameters) {
   return control_.query(statement, parameters, control_call_limit);
 }
 
-void Synchronizer::start() {
-  for (Tracked& kind : kinds_) synchronize_if_due(kind);
+void Synchronizer::start(std::function<void()> maintain) {
+  for (Tracked& kind : kinds_) {
+    try {
+      synchronize_if_due(kind);
+    } catch (const StoreError& error) {
+      if (error.sqlstate().empty() || error.code() == StoreCode::denied) throw;
+      report_failure(kind, failure_reason(error));
+    }
+  }
+  // The thread blocks all signals, which the command handles.
+  sigset_t all, previous;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, &previous);
+  thread_ = std::make_unique<Heartbeat>(boot_clock(), BootClock::now(), synchronizer_step,
+                                        [this, maintain = std::move(maintain)](Clock::Time) {
+                                          maintain();
+                                          step();
+                                          return Heartbeat::Went::well;
+                                        });
+  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
 }
 
 void Synchronizer::step() noexcept {
@@ -76,42 +99,79 @@ void Synchronizer::step() noexcept {
 
 void Synchronizer::synchronize_if_due(Tracked& kind) {
   const Source& source = kind.source;
-  const Parameter requests = control(
-                                 "SELECT pg_catalog.array_agg(request) FROM ql3_watch.requests"
-                                 " WHERE kind = $1 AND NOT served",
-                                 {source.kind})
-                                 .optional_text(0, 0);
+  const Result requests = control(
+      "SELECT pg_catalog.array_agg(request), pg_catalog.array_agg(id) FROM ql3_watch.requests"
+      " WHERE kind = $1 AND NOT served",
+      {source.kind});
+  const bool is_requested = !requests.is_null(0, 0);
   const Clock::Time started = BootClock::now();
-  if (!requests && started < kind.due) return;
+  if (!is_requested && started < kind.due) {
+    if (kind.failure.empty()) kind.sharing.exchange_if_due();
+    return;
+  }
 
   // Requeueing a parked job also releases it, and that must arrive before the verdict.
-  const Parameter verdicts = take_verdicts(control_, source, std::nullopt);
+  const Parameter verdicts = take_verdicts(control_, source, std::nullopt, self_.name);
   std::string holds;
+  kind.due = started + pull_pause_min;
   try {
-    holds = exchange_holds(source);
+    holds = exchange_holds(kind);
   } catch (const StoreError&) {
     discard_verdicts(control_, source, verdicts);
     throw;
   }
   send_verdicts(control_, queue_, source, verdicts);
-  pull(source);
+  if (is_requested) {
+    kind.sharing.exchange(std::string(requests.text(0, 1)));
+  } else {
+    kind.sharing.exchange_if_due();
+  }
+  pull(kind);
   control(R"(
       WITH served AS (
         UPDATE ql3_watch.requests SET served = true WHERE kind = $1 AND request = ANY ($3)
       ), expired AS (
         DELETE FROM ql3_watch.requests
          WHERE kind = $1 AND served AND made_at < pg_catalog.now() - interval '5 min')
-      SELECT ql3_watch.merge_holds($1, $2))",
-          {source.kind, holds, requests});
+      SELECT ql3_watch.repeat_holds($1, $2))",
+          {source.kind, holds, requests.optional_text(0, 0)});
 
-  kind.due = started + std::clamp<Clock::Length>(pull_pause_factor * (BootClock::now() - started),
-                                                 pull_pause_min, pull_pause_max);
   if (!std::exchange(kind.failure, {}).empty()) {
     log::info("{}: the queue is readable again", source.kind);
+    log::forget_repeats();
   }
 }
 
-std::string Synchronizer::exchange_holds(const Source& source) {
+void Synchronizer::pull(Tracked& kind) {
+  const Findings::Summary found = findings_.summary(kind.source.kind);
+  // The mirror would look healthy, although no death is noticed.
+  if (!found.failures.empty()) throw std::runtime_error(found.failures.begin()->second);
+  const PullOptions options{found.has_claimed && !found.is_surveyed,
+                            !self_.publishes && kind.sharing.is_checked_elsewhere(), [&] {
+                              for (Tracked& each : kinds_) {
+                                if (each.failure.empty()) each.sharing.exchange_if_due();
+                              }
+                            }};
+  const Clock::Time started = BootClock::now();
+  try {
+    kind.has_unmirrored_jobs = pull_jobs(control_, queue_, kind.source, options) > 0;
+  } catch (const StoreError& error) {
+    if (error.code() == StoreCode::cancelled) kind.due = next_pull(started);
+    throw;
+  }
+  kind.due = next_pull(started);
+}
+
+// An event is read before the hold that it describes, so the log is never ahead of the holds.
+std::string Synchronizer::exchange_holds(Tracked& kind) {
+  const Source& source = kind.source;
+  Parameter events, last_event;
+  if (source.is_shared()) {
+    const Result unsent = control("SELECT * FROM ql3_watch.unsent_events($1, $2)",
+                                  {source.kind, source.registration});
+    events = unsent.optional_text(0, 0);
+    last_event = unsent.optional_text(0, 1);
+  }
   const Result changes = control("SELECT * FROM ql3_watch.hold_changes($1)", {source.kind});
   std::string script;
   if (!changes.is_null(0, 0) || !changes.is_null(0, 1)) {
@@ -125,51 +185,61 @@ std::string Synchronizer::exchange_holds(const Source& source) {
                          presets::sql_literal(changes.optional_text(0, 0).value_or("{}")),
                          presets::sql_literal(changes.optional_text(0, 1).value_or("{}")));
   }
-  const Result shared = queue_.call(
-      script +
-      fmt::format("SELECT (SELECT jsonb_object_agg(id, h) FROM {0}.ql3_watch_holds AS h"
-                  " WHERE h.kind = s.kind) FROM {0}.ql3_watch_sources AS s WHERE kind = '{1}'",
-                  source.schema, source.kind));
-  if (shared.rows() == 0) throw StoreError(StoreCode::unknown_kind, "the kind was detached");
+  if (events) {
+    script += fmt::format("SELECT {}.ql3_watch_log('{}', '{{}}', {});", source.schema, source.kind,
+                          presets::sql_literal(*events));
+  }
+  // No requeue is possible without the logs, so their loss must be noticed before a worker dies.
+  if (source.is_shared()) {
+    script += fmt::format("SELECT FROM {0}.ql3_watch_history, {0}.ql3_watch_events WHERE false;",
+                          source.schema);
+  }
+  script += fmt::format(
+      "SELECT (SELECT jsonb_object_agg(id, h) FROM {0}.ql3_watch_holds AS h"
+      " WHERE h.kind = s.kind) FROM {0}.ql3_watch_sources AS s WHERE kind = '{1}'",
+      source.schema, source.kind);
+  const Result shared = call_shared(kind, script);
+  if (last_event) {
+    control(
+        "WITH sent AS (UPDATE ql3_watch.audit_places SET sent_event = $2"
+        " WHERE registration = $1 AND sent_event < $2) SELECT 1",
+        {source.registration, last_event});
+  }
   return shared.optional_text(0, 0).value_or("{}");
 }
 
-void Synchronizer::pull(const Source& source) {
-  const Result here = control(mirror_contents_query, {source.kind});
-  // IS TRUE makes it a hashed subplan, whose cost does not depend on row estimates.
-  const std::string jobs = source.jobs_where(
-      "EXISTS (SELECT FROM listed WHERE wanted)"
-      " AND (s.id IN (SELECT id FROM listed WHERE wanted)) IS TRUE");
-  const Result there = queue_.call(fmt::format(
-      fmt::runtime(mirror_pull_query), fmt::arg("schema", source.schema),
-      fmt::arg("kind", source.kind), fmt::arg("workers", source.by_worker("array_agg(id) AS ids")),
-      fmt::arg("jobs", jobs), fmt::arg("known", presets::sql_literal(here.text(0, 0))),
-      fmt::arg("alive", presets::sql_literal(here.text(0, 1))),
-      fmt::arg("requested", presets::sql_literal(here.text(0, 2)))));
-  unmirrored_.at(source.kind) = there.integer(0, 2) > 0;
-  control(R"(
-      WITH noted AS (
-        INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4) ON CONFLICT (kind)
-        DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $4)
-      SELECT ql3_watch.store($1, $2, ARRAY(
-        -- A worker that was alive when the pull began may have died, and its jobs been claimed.
-        SELECT pg_catalog.unnest($3::bigint[])
-        EXCEPT SELECT hash FROM ql3_watch.jobs
-                WHERE kind = $1 AND id = ANY (ARRAY(SELECT id FROM ql3.claims WHERE kind = $1)))))",
-          {source.kind, there.optional_text(0, 0), there.optional_text(0, 1),
-           there.optional_text(0, 2)});
+// Runs a script that ends by reading the kind's row of ql3_watch_sources.
+Result Synchronizer::call_shared(Tracked& kind, const std::string& script) {
+  try {
+    Result rows =
+        queue_.call(kind.source, fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}",
+                                             kind.source.schema, script));
+    kind.is_detached = rows.rows() == 0;
+    if (!kind.is_detached) return rows;
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::not_ready) throw;
+    // The last kind takes that table with it.
+    kind.is_detached = error.server().message.find("ql3_watch_sources") != std::string::npos;
+    if (!kind.is_detached) {
+      throw StoreError(error.sqlstate(),
+                       {failure_reason(error) + "; repair it with: ql3 watch --yes", "", ""});
+    }
+  }
+  throw StoreError(StoreCode::unknown_kind, "the kind was detached");
 }
 
 void Synchronizer::report_failure(Tracked& kind, const std::string& reason) {
-  kind.due = BootClock::now() + pull_pause_min;
+  kind.due = std::max(kind.due, BootClock::now() + pull_pause_min);
   if (std::exchange(kind.failure, reason) != reason) {
     log::error("{}: cannot read the queue: {}", kind.source.kind, reason);
   }
   try {
-    control(
-        "WITH noted AS (UPDATE ql3_watch.pulls SET error = $2, unmirrored = 0 WHERE kind = $1)"
-        " SELECT 1",
-        {kind.source.kind, reason});
+    control(R"(
+        WITH noted AS (
+          INSERT INTO ql3_watch.pulls (kind, error) VALUES ($1, $2)
+              ON CONFLICT (kind) DO UPDATE SET error = $2, unmirrored = 0, left_out = 0)
+        SELECT 1)",
+            {kind.source.kind, reason});
   } catch (const StoreError& error) {
     // The supervisor reports this outage, and the mirror expires by itself.
     log::write(log::Rank::debug, error.what());

@@ -1,48 +1,65 @@
-// Keeps the control database in step with the queue's database: the mirror, pauses and parks, and
-// the requests of operator commands.
+// Keeps the control database in step with the queue's database: the mirror, pauses and parks, the
+// audit log, and the requests of operator commands.
 #pragma once
 
 #include <atomic>
-#include <map>
-#include <optional>
+#include <functional>
+#include <list>
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "cli/watch/bridge/source.hpp"
+#include "cli/watch/bridge/sharing.hpp"
+#include "client/base/heartbeat.hpp"
 
 namespace ql3::cli::watch {
 
 // It has separate connections, so that a pause can overtake a verdict that is stuck in transit.
-// Thread rule: one thread at a time.
+// Thread rule: the const members on any thread.
 class Synchronizer {
  public:
   Synchronizer(ConnectionOptions queue, ConnectionOptions control,
-               const std::vector<Source>& sources);
+               const std::vector<Source>& sources, Participant self, Findings& findings);
+  // Tells the other watchers.
+  ~Synchronizer();
 
-  // The first synchronization. Throws StoreError.
-  void start();
-  // Does what is due. A failure makes the kind unreadable, with the reason.
-  void step() noexcept;
-  // Whether the last pull left out the jobs of live workers. Any thread may call this.
+  // Synchronizes once, and then on a thread of its own, which also calls `maintain`. Throws
+  // StoreError if a database cannot be used. Other failures make their kind unreadable.
+  void start(std::function<void()> maintain);
+
+  // Whether the last pull left out jobs.
   bool has_unmirrored_jobs() const;
+  bool is_detached(const std::string& kind) const;
+  bool is_locked_out() const { return queue_.is_locked_out(); }
 
  private:
   struct Tracked {
-    Source source;
-    Clock::Time due = {};
-    std::string failure = {};
+    Tracked(Synchronizer& owner, const Source& watched)
+        : source(watched),
+          sharing(owner.self_, watched, owner.findings_, owner.queue_, owner.control_) {}
+
+    const Source source;
+    Sharing sharing;
+    Clock::Time due;
+    std::string failure;
+    std::atomic<bool> has_unmirrored_jobs = false;
+    std::atomic<bool> is_detached = false;
   };
 
   Result control(const char* statement, const std::vector<Parameter>& parameters);
+  void step() noexcept;
   void synchronize_if_due(Tracked& kind);
-  std::string exchange_holds(const Source& source);
-  void pull(const Source& source);
+  void pull(Tracked& kind);
+  std::string exchange_holds(Tracked& kind);
+  Result call_shared(Tracked& kind, const std::string& script);
   void report_failure(Tracked& kind, const std::string& reason);
 
+  const Participant self_;
+  Findings& findings_;
   Remote queue_;
   Connection control_;
-  std::vector<Tracked> kinds_;
-  std::map<std::string, std::atomic<bool>> unmirrored_;
+  std::list<Tracked> kinds_;
+  std::unique_ptr<Heartbeat> thread_;
 };
 
 }  // namespace ql3::cli::watch

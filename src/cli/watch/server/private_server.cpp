@@ -57,6 +57,10 @@ DO $$ BEGIN
   END IF;
 END $$)";
 
+constexpr const char* private_server_cache =
+#include "cli/watch/server/sql/cache.sql.inc"
+    ;
+
 // {0} is the array of kinds.
 constexpr const char* private_server_grants = R"(
 SELECT ql3.ql3_halt_dispatch('this is the private server of "ql3 watch": its directory may be '
@@ -113,8 +117,9 @@ ConnectionOptions private_superuser(const PrivateAddress& address) {
 
 }  // namespace
 
-PrivateServer::PrivateServer(std::filesystem::path state)
+PrivateServer::PrivateServer(std::filesystem::path state, Lifetime lifetime)
     : state_(std::move(state)),
+      lifetime_(lifetime),
       lock_(lock_state_directory(state_)),
       log_(open_state_file(state_ / "server.log", O_WRONLY | O_APPEND | O_TRUNC)),
       address_(state_),
@@ -154,7 +159,7 @@ void PrivateServer::create_cluster() {
   const pid_t child = start_server_program(
       {programs_ / "initdb", "--no-sync", "--no-locale", "--encoding=UTF8", "--wal-segsize=1",
        "--username=postgres", "--auth=trust", "--pgdata", fresh},
-      lock_.number(), log_.number());
+      lock_.number(), log_.number(), passwd_substitute(state_));
   int status = 0;
   if (waitpid(child, &status, 0) < 0 || status != 0) {
     throw std::runtime_error("could not create the private server: " + last_error());
@@ -165,8 +170,8 @@ void PrivateServer::set_aside(const std::string& reason) {
   const auto aside = state_ / fmt::format("set-aside-{}-{}", std::time(nullptr), random_hex(4));
   std::filesystem::rename(state_ / "data", aside);
   log::warn(
-      "the data directory cannot be opened ({}); it was set aside as {}. History starts empty; "
-      "pauses and parks still apply",
+      "the data directory cannot be opened ({}); it was set aside as {}. Pauses, parks and "
+      "the logs in the queue's database are not affected",
       reason, aside.string());
 }
 
@@ -178,6 +183,7 @@ void PrivateServer::start(const std::vector<std::string>& kinds) {
   std::vector<std::string> command = {programs_ / "postgres", "-D", state_ / "data"};
   for (const char* setting : private_server_settings)
     command.push_back(std::string("--") + setting);
+  if (lifetime_ == Lifetime::temporary) command.emplace_back("--fsync=off");
   postmaster_ = start_server_program(command, lock_.number(), log_.number());
 
   const Clock::Time deadline = BootClock::now() + private_start_limit;
@@ -199,7 +205,10 @@ void PrivateServer::start(const std::vector<std::string>& kinds) {
     throw StoreError("55000", {"the private server rejects connections: " + last_error(), "", ""});
   }
   Connection(private_superuser(address_))
-      .run(fmt::format(private_server_grants, array_literal(kinds)), private_start_limit);
+      .run("SET client_min_messages = warning;" +
+               fmt::format(private_server_grants, array_literal(kinds)) + ";" +
+               private_server_cache,
+           private_start_limit);
 }
 
 bool PrivateServer::has_exited() noexcept {
@@ -210,6 +219,7 @@ bool PrivateServer::has_exited() noexcept {
 void PrivateServer::stop() noexcept {
   for (const int signal : {SIGINT, SIGQUIT, SIGKILL}) {
     if (has_exited()) return;
+    if (signal == SIGINT && lifetime_ == Lifetime::temporary) continue;  // nothing to save
     kill(postmaster_, signal);
     const Clock::Time deadline = BootClock::now() + private_stop_limit;
     while (!has_exited() && BootClock::now() < deadline) {

@@ -13,15 +13,17 @@ namespace ql3::cli::watch {
 
 class PrivateServer {
  public:
-  // Locks the state directory.
-  explicit PrivateServer(std::filesystem::path state);
+  enum class Lifetime { lasting, temporary };
+
+  // Locks the state directory. The caller deletes that of a temporary server.
+  explicit PrivateServer(std::filesystem::path state, Lifetime lifetime = Lifetime::lasting);
   ~PrivateServer();
 
   // Creates or upgrades the data directory, starts the server and grants the kinds. Call it from
   // the main thread: the server stops when the calling thread ends.
   void open(const std::vector<std::string>& kinds);
 
-  std::string dsn() const { return address_.dsn(); }
+  const PrivateAddress& address() const { return address_; }
 
   // Call regularly. Prunes history and the server's log, and exits if the server has died.
   void maintain() noexcept;
@@ -35,6 +37,7 @@ class PrivateServer {
   std::string last_error() const;
 
   const std::filesystem::path state_;
+  const Lifetime lifetime_;
   const Descriptor lock_;
   const Descriptor log_;
   const PrivateAddress address_;

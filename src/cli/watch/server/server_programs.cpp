@@ -4,11 +4,14 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <stdexcept>
 #include <string_view>
 #include <system_error>
 
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <grp.h>
 #include <pwd.h>
 #include <sys/prctl.h>
@@ -93,12 +96,33 @@ std::filesystem::path find_server_programs(const std::string& major) {
       "use the ql3 bundle, set QL3_POSTGRES_BIN, or pass --control");
 }
 
-pid_t start_server_program(std::vector<std::string> command, int input, int output) {
+std::vector<std::string> passwd_substitute(const std::filesystem::path& state) {
+  const ServerAccount account = server_account();
+  if (getpwuid(account.user) != nullptr) return {};
+  // A bundle's programs all find its copy.
+  constexpr const char* library = "libnss_wrapper.so";
+  void* const loaded = dlopen(library, RTLD_LAZY | RTLD_LOCAL);
+  if (loaded == nullptr) {
+    throw std::invalid_argument(fmt::format(
+        "user ID {} has no passwd entry, which PostgreSQL needs; add one, or install {}",
+        account.user, library));
+  }
+  std::ofstream(state / "passwd") << fmt::format("ql3:x:{}:{}::/:/bin/sh\n", account.user,
+                                                 account.group);
+  std::ofstream(state / "group") << fmt::format("ql3:x:{}:\n", account.group);
+  return {std::string("LD_PRELOAD=") + library, "NSS_WRAPPER_PASSWD=" + (state / "passwd").string(),
+          "NSS_WRAPPER_GROUP=" + (state / "group").string()};
+}
+
+pid_t start_server_program(std::vector<std::string> command, int input, int output,
+                           std::vector<std::string> variables) {
   std::vector<char*> arguments;
   for (std::string& word : command) arguments.push_back(word.data());
   arguments.push_back(nullptr);
-  std::string zone = "TZ=GMT";
-  char* const environment[] = {zone.data(), nullptr};
+  variables.emplace_back("TZ=GMT");
+  std::vector<char*> environment;
+  for (std::string& variable : variables) environment.push_back(variable.data());
+  environment.push_back(nullptr);
   const ServerAccount account = server_account();
   const pid_t parent = getpid();
   const pid_t child = fork();
@@ -119,7 +143,7 @@ pid_t start_server_program(std::vector<std::string> command, int input, int outp
   }
   // A change of user clears this setting, so it comes last.
   if (prctl(PR_SET_PDEATHSIG, SIGINT) != 0 || getppid() != parent) _exit(126);
-  execve(arguments[0], arguments.data(), environment);
+  execve(arguments[0], arguments.data(), environment.data());
   _exit(127);
 }
 

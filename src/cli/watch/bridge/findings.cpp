@@ -1,0 +1,59 @@
+#include "cli/watch/bridge/findings.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "cli/output.hpp"
+#include "client/survey/pg_store.hpp"
+
+namespace ql3::cli::watch {
+
+void Findings::note_claim(const std::string& kind) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].has_claimed = true;
+}
+
+void Findings::note_survey(const std::string& kind) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].is_surveyed = true;
+}
+
+void Findings::note_results(const std::string& kind, const WorkerResults& results,
+                            std::chrono::seconds valid_for) {
+  const std::lock_guard lock(mutex_);
+  Summary& summary = summaries_[kind];
+  if (results_[kind] != results) {
+    results_[kind] = results;
+    ++summary.version;
+  }
+  summary.checked = BootClock::now();
+  summary.valid_for = valid_for;
+  summary.failures.erase(Read::jobs);  // the survey has ended, perhaps without that read
+}
+
+void Findings::note_failure(const std::string& kind, Read read, const std::string& reason) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].failures[read] = reason;
+}
+
+void Findings::note_success(const std::string& kind, Read read) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].failures.erase(read);
+}
+
+Findings::Summary Findings::summary(const std::string& kind) {
+  const std::lock_guard lock(mutex_);
+  return summaries_[kind];
+}
+
+std::string Findings::results_json(const std::string& kind) {
+  const auto time = [](const StartTime& at) { return at ? nlohmann::json(*at) : nlohmann::json(); };
+  const std::lock_guard lock(mutex_);
+  nlohmann::json all = nlohmann::json::array();
+  for (const auto& [worker, result] : results_[kind]) {
+    all.push_back(nlohmann::json::array({worker, worker_state_name(result.state), result.reason,
+                                         time(result.alive_after), time(result.alive_before)}));
+  }
+  return json_text(all);
+}
+
+}  // namespace ql3::cli::watch

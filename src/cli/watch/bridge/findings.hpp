@@ -1,0 +1,46 @@
+// What a watcher's supervisor has found, on its way to the thread that synchronizes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "client/survey/store.hpp"
+
+namespace ql3::cli::watch {
+
+// Thread rule: any thread.
+class Findings {
+ public:
+  // The supervisor's reads of the queue. Each can fail while the others work.
+  enum class Read { workers, jobs, claimed_jobs };
+
+  struct Summary {
+    bool has_claimed = false;  // its first pass has begun
+    bool is_surveyed = false;  // otherwise a custom probe checks each job
+    std::int64_t version = 0;  // of the results
+    std::optional<Clock::Time> checked;
+    std::chrono::seconds valid_for{};
+    std::map<Read, std::string> failures;
+  };
+
+  void note_claim(const std::string& kind);
+  void note_survey(const std::string& kind);
+  void note_results(const std::string& kind, const WorkerResults& results,
+                    std::chrono::seconds valid_for);
+  void note_failure(const std::string& kind, Read read, const std::string& reason);
+  void note_success(const std::string& kind, Read read);
+
+  Summary summary(const std::string& kind);
+  // An array with an array for each worker, in the order of the arguments of ql3_report_workers.
+  std::string results_json(const std::string& kind);
+
+ private:
+  std::mutex mutex_;
+  std::map<std::string, Summary> summaries_;
+  std::map<std::string, WorkerResults> results_;
+};
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,111 @@
+#include "cli/watch/bridge/pull.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/control/script.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/watch/bridge/outbox.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+constexpr std::int64_t mirrored_jobs_max = 20'000;
+
+constexpr const char* pull_batch_query =
+#include "cli/watch/bridge/sql/pull_batch.sql.inc"
+    ;
+
+constexpr const char* mirror_contents_query = R"(
+SELECT pg_catalog.to_json(ARRAY(SELECT hash FROM ql3_watch.jobs WHERE kind = $1 ORDER BY lost_at)),
+       ARRAY(SELECT pg_catalog.hashtextextended(worker, 0) FROM ql3.workers
+              WHERE kind = $1 AND fresh AND state = 'alive'
+                AND alive_after IS NULL AND alive_before IS NULL),
+       ARRAY(SELECT id FROM ql3_watch.requests WHERE kind = $1 AND id IS NOT NULL))";
+
+// A long pull that makes progress keeps the mirror readable.
+constexpr const char* store_batch_statement = R"(
+WITH noted AS (UPDATE ql3_watch.pulls SET pulled_at = pg_catalog.now() WHERE kind = $1)
+SELECT ql3_watch.store($1, $2, '{}'))";
+
+constexpr const char* finish_pull_statement = R"(
+WITH noted AS (
+  INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4, $5, $6) ON CONFLICT (kind)
+  DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $4, left_out = $5,
+                checked_elsewhere = $6)
+SELECT ql3_watch.store($1, $2, ARRAY(
+  -- A worker that was alive when the pull began may have died, and its jobs been claimed.
+  SELECT pg_catalog.unnest($3::bigint[])
+  EXCEPT SELECT hash FROM ql3_watch.jobs
+          WHERE kind = $1 AND id = ANY (ARRAY(SELECT id FROM ql3.claims WHERE kind = $1)))))";
+
+using RowHashes = std::vector<std::int64_t>;
+
+RowHashes parse_hashes(const Parameter& json) {
+  return nlohmann::json::parse(json.value_or("[]")).get<RowHashes>();
+}
+
+std::string hash_array(std::span<const std::int64_t> hashes) {
+  return fmt::format("{{{}}}", fmt::join(hashes, ","));
+}
+
+}  // namespace
+
+std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
+                       const PullOptions& options) {
+  const Parameter kind = source.kind;
+  const Result here = control.query(mirror_contents_query, {&kind, 1}, control_call_limit);
+  RowHashes unseen = parse_hashes(here.optional_text(0, 0));
+  ScriptValues values = {
+      {"home", source.schema},
+      {"kind", presets::sql_literal(source.kind)},
+      {"alive", presets::sql_literal(here.text(0, 1))},
+      {"requested", presets::sql_literal(here.text(0, 2))},
+      {"workers", source.by_worker("array_agg(id) AS ids, array_agg(lost_at) AS lost_ats")},
+      {"next", Source::next_position}};
+  std::int64_t alive = 0, others = 0;
+  for (SurveyPosition from;;) {
+    const std::int64_t room = options.mirrors_all
+                                  ? Source::batch_size
+                                  : std::max<std::int64_t>(mirrored_jobs_max - others, 0);
+    // The oldest rows that were not seen yet. A row beyond them is merely transferred again.
+    const auto known =
+        std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * Source::batch_size));
+    values["batch"] = source.batch_tables(from);
+    values["room"] = std::to_string(room);
+    values["known"] = presets::sql_literal(hash_array(known));
+    // IS TRUE makes it a hashed subplan, whose cost does not depend on row estimates.
+    values["jobs"] = source.jobs_where(
+        "EXISTS (SELECT FROM wanted) AND (s.id IN (SELECT id FROM wanted)) IS TRUE", from);
+    const Result there =
+        queue.call(source, Source::batch_settings(from) + fill_script(pull_batch_query, values));
+
+    const RowHashes hashes = parse_hashes(there.optional_text(0, 1));
+    const std::unordered_set<std::int64_t> seen(hashes.begin(), hashes.end());
+    std::erase_if(unseen, [&](std::int64_t hash) { return seen.contains(hash); });
+    alive += there.integer(0, 2);
+    others += there.integer(0, 3);
+    if (there.is_null(0, 4)) {
+      const std::int64_t left_out =
+          options.mirrors_all ? 0 : std::max<std::int64_t>(others - mirrored_jobs_max, 0);
+      const Parameter parameters[] = {kind,
+                                      there.optional_text(0, 0),
+                                      hash_array(unseen),
+                                      std::to_string(alive),
+                                      std::to_string(left_out),
+                                      options.is_checked_elsewhere ? "true" : "false"};
+      control.query(finish_pull_statement, parameters, control_call_limit);
+      return alive + left_out;
+    }
+    const Parameter parameters[] = {kind, there.optional_text(0, 0)};
+    control.query(store_batch_statement, parameters, control_call_limit);
+    from = {there.optional_text(0, 4), there.optional_text(0, 5)};
+    options.between_batches();
+  }
+}
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,118 @@
+#include "cli/watch/bridge/sharing.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/control/script.hpp"
+#include "cli/log.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/watch/bridge/outbox.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+// Results expire after about 20 seconds.
+constexpr Clock::Length sharing_period = std::chrono::seconds(5);
+constexpr Clock::Length sharing_spacing_min = std::chrono::seconds(1);
+
+constexpr const char* read_shared_query =
+#include "cli/watch/bridge/sql/read_shared.sql.inc"
+    ;
+
+constexpr const char* publish_report_script = R"(
+DELETE FROM {table} WHERE ctid = ANY (ARRAY(
+  SELECT ctid FROM {table} WHERE seen_at < now() - interval '1 hour' FOR UPDATE SKIP LOCKED));
+INSERT INTO {table} AS r
+SELECT '{kind}', {watcher}, now(), {stopped}, checked, checked + {valid} * interval '1 s', {version},
+       {results}::jsonb
+  FROM (SELECT now() - {age} * interval '1 ms') AS results (checked)
+    ON CONFLICT (kind, watcher) DO UPDATE
+   SET seen_at = excluded.seen_at, stopped = excluded.stopped, checked_at = excluded.checked_at,
+       expires_at = excluded.expires_at, version = excluded.version,
+       results = coalesce(excluded.results, r.results);)";
+
+}  // namespace
+
+Sharing::Sharing(Participant self, Source source, Findings& findings, Remote& queue,
+                 Connection& control)
+    : self_(std::move(self)),
+      source_(std::move(source)),
+      findings_(findings),
+      queue_(queue),
+      control_(control) {}
+
+// A watcher that cannot read the queue recovers nothing, so it must not count as running.
+std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
+  if (!self_.publishes || !found.has_claimed) return {};
+  const bool sends_results =
+      found.is_surveyed && (!results_are_stored_ || found.version != published_.version);
+  std::string age = "NULL::integer";
+  if (found.checked) {
+    age =
+        std::to_string(std::chrono::ceil<Milliseconds>(BootClock::now() - *found.checked).count());
+  }
+  return fmt::format(
+      fmt::runtime(publish_report_script), fmt::arg("table", source_.schema + ".ql3_watch_reports"),
+      fmt::arg("kind", source_.kind), fmt::arg("watcher", presets::sql_literal(self_.name)),
+      fmt::arg("stopped", stopped || !found.failures.empty()), fmt::arg("age", age),
+      fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
+      fmt::arg("results", sends_results ? presets::sql_literal(findings_.results_json(source_.kind))
+                                        : "NULL"));
+}
+
+void Sharing::exchange(const std::string& requested) {
+  if (!source_.is_shared()) return;
+  exchanged_ = BootClock::now();
+  const Findings::Summary found = findings_.summary(source_.kind);
+  const ScriptValues values = {{"home", source_.schema},
+                               {"kind", presets::sql_literal(source_.kind)},
+                               {"watcher", presets::sql_literal(self_.name)},
+                               {"has_cache", self_.has_cache ? "true" : "false"},
+                               {"loaded_versions", presets::sql_literal(loaded_versions_)},
+                               {"loaded_entry", loaded_entry_},
+                               {"requested", presets::sql_literal(requested)}};
+  try {
+    const Result shared =
+        queue_.call(source_, publication(found, false) + fill_script(read_shared_query, values));
+    published_ = found;
+    // A crash or failover of the queue's server empties the unlogged table.
+    results_are_stored_ = shared.boolean(0, 4);
+    is_checked_elsewhere_ = shared.boolean(0, 3);
+    if (!self_.has_cache) return;
+    const Parameter reports[] = {source_.kind, shared.optional_text(0, 0)};
+    loaded_versions_ =
+        control_.query("SELECT ql3_cache.load_reports($1, $2)", reports, control_call_limit)
+            .text(0, 0);
+    const Parameter requeues[] = {source_.kind, shared.optional_text(0, 1)};
+    control_.query("SELECT ql3_cache.load_history($1, $2)", requeues, control_call_limit);
+    loaded_entry_ = std::to_string(shared.integer(0, 2));
+  } catch (const StoreError& error) {
+    // The synchronizer reports an outage.
+    log::write(error.retryable() ? log::Rank::debug : log::Rank::warn,
+               fmt::format("{}: could not exchange results with other watchers: {}", source_.kind,
+                           failure_reason(error)));
+  }
+}
+
+void Sharing::exchange_if_due() {
+  const Findings::Summary found = findings_.summary(source_.kind);
+  const bool has_news = found.checked != published_.checked ||
+                        found.has_claimed != published_.has_claimed ||
+                        found.failures != published_.failures;
+  const Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
+  if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();
+}
+
+void Sharing::announce_stop() {
+  const std::string script = publication(findings_.summary(source_.kind), true);
+  if (!source_.is_shared() || script.empty()) return;
+  try {
+    queue_.call(source_, script);
+  } catch (const StoreError& error) {
+    log::write(log::Rank::debug, error.what());  // the report expires by itself
+  }
+}
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,50 @@
+// Publishes a watcher's results in the queue's database, and loads the results and requeues of the
+// other watchers into a private server.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cli/watch/bridge/findings.hpp"
+#include "cli/watch/bridge/source.hpp"
+
+namespace ql3::cli::watch {
+
+struct Participant {
+  std::string name;
+  bool publishes = false;  // it supervises until it is stopped
+  bool has_cache = false;  // its control database is a private server
+};
+
+// One kind's share of that. Thread rule: one thread at a time.
+class Sharing {
+ public:
+  Sharing(Participant self, Source source, Findings& findings, Remote& queue, Connection& control);
+
+  // These log their errors, because recovery does not depend on them. The history of the jobs
+  // `requested`, an array, is loaded however old it is.
+  void exchange(const std::string& requested = "{}");
+  void exchange_if_due();
+  void announce_stop();
+
+  // Whether other watchers are running, and all of them use a custom probe.
+  bool is_checked_elsewhere() const { return is_checked_elsewhere_; }
+
+ private:
+  std::string publication(const Findings::Summary& found, bool stopped);
+
+  const Participant self_;
+  const Source source_;
+  Findings& findings_;
+  Remote& queue_;
+  Connection& control_;
+
+  std::optional<Clock::Time> exchanged_;
+  Findings::Summary published_;
+  bool results_are_stored_ = false;
+  std::string loaded_versions_ = "{}";
+  std::string loaded_entry_ = "NULL";
+  bool is_checked_elsewhere_ = false;
+};
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,230 @@
+#include "cli/watch/route_command.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <exception>
+#include <memory>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "cli/control/routing.hpp"
+#include "cli/control/script.hpp"
+#include "cli/watch/temporary_control.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/presets/queue.hpp"
+#include "cli/presets/registration.hpp"
+#include "cli/control/request.hpp"
+#include "cli/control/registration.hpp"
+#include "cli/control/state_directory.hpp"
+#include "client/input/names.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+struct RoutedCommand {
+  UnderWatch mode;
+  DatabaseOptions database;
+  Parameter kind;
+  std::vector<std::string> ids;
+  bool dry_run;
+  // They keep the routed connection string valid.
+  std::shared_ptr<PrivateAddress> running = {};
+  std::shared_ptr<TemporaryControl> temporary = {};
+};
+
+Parameter typed_option(const CLI::App& command, const char* name) {
+  const CLI::Option* const option = command.get_option_no_throw(name);
+  if (option == nullptr || option->count() == 0) return std::nullopt;
+  return option->results().back();
+}
+
+int run_with_watcher(const RoutedCommand& command, const Run& run) {
+  Connection control(connection_to(command.database));
+  WatcherRequest before(control, command.kind, command.ids);
+  if (!before.concerns_a_mirror()) {
+    control.drop();
+    return run();
+  }
+  if (command.mode != UnderWatch::change_at_once && !before.wait()) {
+    log::warn("\"ql3 watch\" could not refresh its copy of the queue");
+  }
+  const int code = run();
+  // ql3 requeue waits for the result of each job itself.
+  if (command.mode == UnderWatch::refresh_first || command.dry_run) return code;
+  if (WatcherRequest(control, command.kind).wait()) return code;
+  log::error("the queue's database has not confirmed this change; {}",
+             command.temporary ? "repeat the command"
+                               : "\"ql3 watch\" will store it there as soon as it can");
+  return unreachable;
+}
+
+int detach_watched(const RoutedCommand& command, const Run& run) {
+  Connection queue(connection_to(command.database));
+  const bool had_abandoned_objects = remove_abandoned_objects(queue);
+  const std::vector<SourceName> sources = registered_sources(queue);
+  for (const SourceName& source : sources) {
+    if (source.is_preset || source.kind != command.kind) continue;
+    unregister_source(queue, source);
+    answer(command.database, "detached");
+    return done;
+  }
+  const auto unregister_removed_presets = [&] {
+    bool any = false;
+    for (const SourceName& source : sources) {
+      if (!source.is_preset) continue;
+      const auto queues = presets::detect_queues(queue);
+      const bool installed = std::any_of(queues.begin(), queues.end(), [&](const auto& each) {
+        return each.installed_revision != 0 && each.settings.kind == source.kind;
+      });
+      if (installed) continue;
+      unregister_source(queue, source);
+      any = true;
+    }
+    return any;
+  };
+  int code = done;
+  try {
+    code = run();
+  } catch (const StoreError& error) {
+    // An earlier detach may have been interrupted after it removed the preset.
+    if (error.code() != StoreCode::not_ready) throw;
+    if (!unregister_removed_presets() && !had_abandoned_objects) throw;
+    answer(command.database, "detached");
+    return done;
+  }
+  unregister_removed_presets();
+  return code;
+}
+
+// Null also if that watcher was started for other kinds.
+std::shared_ptr<PrivateAddress> running_private_server(const RoutedCommand& command) {
+  try {
+    auto address = std::make_shared<PrivateAddress>(state_directory({}, command.database.dsn));
+    if (!address->is_listening()) return nullptr;
+    if (!command.kind) return address;
+    Connection control(connection_to({address->dsn()}));
+    const Result found =
+        control.query("SELECT FROM ql3.job_kinds WHERE kind = $1", {&command.kind, 1}, act_limit);
+    return found.rows() > 0 ? address : nullptr;
+  } catch (const StoreError&) {
+    return nullptr;  // the command reports an invalid connection string itself
+  }
+}
+
+// Empty if the database has the extension. The command reports an error of the database itself.
+std::vector<SourceName> watched_sources(const DatabaseOptions& database) {
+  std::vector<SourceName> sources;
+  std::vector<std::string> obstacles;
+  try {
+    ConnectionOptions options = connection_to(database);
+    options.read_write = false;
+    options.on_notice = nullptr;
+    Connection queue(options);
+    if (!presets::has_extension(queue)) sources = registered_sources(queue, &obstacles);
+  } catch (const StoreError&) {
+    return {};
+  }
+  if (sources.empty() && !obstacles.empty()) {
+    throw StoreError("42501", {"cannot use " + obstacles.front(), "",
+                               "A member of the owner that has no other privileges also works."});
+  }
+  for (const std::string& obstacle : obstacles) log::warn("skipping {}", obstacle);
+  return sources;
+}
+
+// Watchers of revision 1 publish nothing, so every job would look unsupervised and unchecked.
+void require_shared_kinds(const RoutedCommand& command, const std::vector<SourceName>& sources) {
+  std::vector<std::string> kinds;
+  for (const SourceName& source : sources) {
+    kinds.push_back(source.kind);
+    if (source.is_shared() && command.mode != UnderWatch::administer) continue;
+    throw StoreError(
+        StoreCode::not_ready,
+        std::string(
+            "\"ql3 watch\" is not running for this database on this host, as this user and "
+            "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
+            "database as --dsn") +
+            (source.is_shared() ? ""
+                                : ". After \"ql3 watch --yes\", most commands work on any host"));
+  }
+  if (!command.kind || std::count(kinds.begin(), kinds.end(), *command.kind) > 0) return;
+  throw StoreError("42704", {fmt::format("kind \"{}\" is not attached", *command.kind), "",
+                             fmt::format("The attached kinds are: {}.", fmt::join(kinds, ", "))});
+}
+
+std::string session_login(const DatabaseOptions& database) {
+  Connection queue(connection_to(database));
+  return std::string(query_pinned(queue, "SELECT session_user").text(0, 0));
+}
+
+// The connection string of the command's control database, unless it is the one that was typed.
+Parameter find_control(RoutedCommand& command) {
+  command.running = running_private_server(command);
+  if (command.running) {
+    // The watcher's role is limited to its kinds.
+    if (command.mode == UnderWatch::administer) return command.running->dsn("postgres");
+    // A pause must work while the queue's database is down.
+    const std::string login = login_of(command.database.dsn);
+    return command.running->operator_dsn(login.empty() ? session_login(command.database) : login);
+  }
+  if (command.mode == UnderWatch::administer) return std::nullopt;
+  const std::vector<SourceName> sources = watched_sources(command.database);
+  if (sources.empty()) return std::nullopt;
+  require_shared_kinds(command, sources);
+  command.temporary = std::make_shared<TemporaryControl>(connection_to(command.database), sources);
+  return command.temporary->address().operator_dsn(session_login(command.database));
+}
+
+int run_routed(const RoutedCommand& command, const Run& run) {
+  if (command.mode == UnderWatch::read) return run();
+  if (command.mode != UnderWatch::administer) return run_with_watcher(command, run);
+  try {
+    return run();
+  } catch (const StoreError& error) {
+    if (error.code() == StoreCode::not_ready) {
+      require_shared_kinds(command, watched_sources(command.database));
+    }
+    throw;
+  }
+}
+
+}  // namespace
+
+Run route_command(CLI::App& command, DatabaseUse use, Run run) {
+  RoutedCommand routed{
+      use.under_watch,
+      {typed_option(command, "--dsn").value_or(""), typed_option(command, "--json").has_value()},
+      typed_option(command, "KIND"),
+      {},
+      typed_option(command, "--dry-run").has_value()};
+  if (const CLI::Option* const ids = command.get_option_no_throw("ID")) routed.ids = ids->results();
+  if (routed.kind && input::same_name(*routed.kind, "dispatch")) return run;
+  if (routed.mode == UnderWatch::direct) return run;
+  if (routed.mode == UnderWatch::unregister) {
+    if (routed.dry_run) return run;
+    return [routed, run] { return detach_watched(routed, run); };
+  }
+  // See add_dsn_option().
+  const char* const url = std::getenv("DATABASE_URL");
+  if (routed.database.dsn.empty() && url != nullptr && use.url == DatabaseUrl::preferred) {
+    routed.database.dsn = url;
+  }
+  try {
+    if (const Parameter control = find_control(routed)) {
+      note_routing(std::exchange(routed.database.dsn, *control));
+      CLI::Option* const dsn = command.get_option("--dsn");
+      dsn->clear();
+      dsn->add_result(*control);
+      dsn->run_callback();
+    }
+  } catch (const std::exception&) {
+    // It is reported like an error of the command.
+    return [error = std::current_exception()]() -> int { std::rethrow_exception(error); };
+  }
+  return [routed, run] { return run_routed(routed, run); };
+}
+
+}  // namespace ql3::cli::watch

@@ -1,0 +1,15 @@
+// Brings the shared objects of watchers to this version's revision, and repairs them.
+#pragma once
+
+#include "cli/watch/setup.hpp"
+
+namespace ql3::cli::watch {
+
+// Changes them only with --yes, and prints the SQL with --dry-run. Otherwise it warns, because a
+// service that was set up for an earlier version must keep starting.
+void upgrade_shared_objects(const SetupRequest& request);
+
+// Throws StoreError if registering the request's view would add tables to a publication.
+void reject_published_tables(const SetupRequest& request);
+
+}  // namespace ql3::cli::watch
