@@ -80,15 +80,14 @@ bool proves_death(const nlohmann::json& place, const Descriptor& file, const std
   // After a reboot, the disk cannot be told from its clone on another machine.
   if (!place.is_object() || place.at("file") != locked_file_identity(file)) return false;
 
-  // Both processes of the wrapper are dead. The kernel releases their lock just before it kills
-  // the worker's process group or the container.
-  std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  const bool ends_container = place.at("ends_container").get<bool>();
-
   // On a host, or in a pod that shares its PID namespace, a child in another process group
   // outlives the wrapper. A namespace's number is reused only when that namespace is empty.
   const bool sees_tree = place.at("pid_namespace") == own_pid_namespace();
+  const bool ends_container = place.at("ends_container").get<bool>();
   if (!ends_container && !(sees_tree && proc_shows_every_process())) return false;
+
+  // The kernel releases the wrapper's lock just before it kills the rest of the container.
+  std::this_thread::sleep_for(std::chrono::milliseconds(100));
   // One scan can miss a process that forks and exits.
   for (int scan = 0; scan < 2; ++scan) {
     if (has_tagged_process(tag)) return false;

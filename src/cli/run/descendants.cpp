@@ -68,12 +68,13 @@ bool stop_descendants() {
   return true;
 }
 
-bool all_descendants_ignore(int signal) {
-  const std::vector<ProcessEntry> entries = descendant_proc_entries();
-  return !entries.empty() && std::ranges::all_of(entries, [signal](const ProcessEntry& entry) {
+std::set<std::string> descendants_heeding(int signal) {
+  std::set<std::string> names;
+  for (const ProcessEntry& entry : descendant_proc_entries()) {
     const std::uint64_t ignored = proc_status_number(entry.name, "SigIgn", 16).value_or(0);
-    return entry.ended || ((ignored >> (signal - 1)) & 1U) != 0;
-  });
+    if (((ignored >> (signal - 1)) & 1U) == 0) names.insert(entry.name);
+  }
+  return names;
 }
 
 std::string obstacle_to_freezing() {

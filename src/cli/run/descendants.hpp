@@ -2,6 +2,7 @@
 // The caller must be a subreaper, so that orphans remain its descendants.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include <sys/types.h>
@@ -17,7 +18,8 @@ void signal_descendants(int signal);
 // Sends SIGSTOP until no new descendant appears. False if one could not be stopped.
 bool stop_descendants();
 
-bool all_descendants_ignore(int signal);
+// The entries in /proc of those that do not ignore the signal.
+std::set<std::string> descendants_heeding(int signal);
 
 // Why a descendant could escape a freeze, or the kernel's SIGKILL when this process dies. Empty if
 // none can.

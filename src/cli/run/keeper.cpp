@@ -228,11 +228,8 @@ class Keeper {
 
   void relay_due_signals() {
     while (const auto due = relay_.take(BootClock::now())) {
-      const bool command_ended = tree_.status().has_value();
       if (!due->reached_every_process) tree_.forward(due->signal);
-      if (Shutdown::is_stop_signal(due->signal)) {
-        shutdown_.delivered(due->reached_every_process || command_ended);
-      }
+      if (Shutdown::is_stop_signal(due->signal)) shutdown_.delivered(due->reached_every_process);
     }
   }
 

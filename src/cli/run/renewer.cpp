@@ -57,9 +57,11 @@ void Renewer::report_failure(const StoreError& error, Clock::Time began) {
       "{}: {}",
       registered() ? "cannot renew the lease" : "the worker is unprotected until it is registered",
       error.what()));
+  if (is_read_only_failure(error)) registry_.disconnect();
   const std::optional<Clock::Time> end = lease_end();
   std::string remedy;
-  if (end && BootClock::now() >= *end) remedy = remedy_unless_outage(error, launch_.database);
+  if (end && BootClock::now() >= *end)
+    remedy = remedy_unless_outage(error, launch_.database, is_pooled_);
   if (!end || remedy.empty()) {
     refused_since_.reset();
   } else if (!refused_since_) {
@@ -138,7 +140,8 @@ void Renewer::enroll(const std::string& table) {
         "connected through a pooler: jobs are protected only with application_name_add_host = 1 "
         "in PgBouncer, or with --trust-pooler");
   }
-  if (route != Route::direct && will_freeze_) {
+  is_pooled_ = route != Route::direct;
+  if (is_pooled_ && will_freeze_) {
     warn(
         "the lease is renewed through a pooler, so a full pool or a long failover freezes and "
         "then ends the worker; give ql3 run a direct connection with --dsn or QL3_DSN while the "

@@ -50,6 +50,7 @@ class Renewer {
   Lease& lease_;
   std::map<std::string, Registration> tables_;
   bool will_freeze_;
+  bool is_pooled_ = false;
   std::optional<StoreError> failure_;  // of a renewal in this round
   std::optional<Clock::Time> refused_since_;
   TagCheck tag_check_{launch_, registry_};

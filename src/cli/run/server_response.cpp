@@ -42,28 +42,38 @@ std::string connection_setting(const ConnectionOptions& database, std::string_vi
   return {};
 }
 
+bool is_read_only_failure(const StoreError& error) {
+  return error.code() == StoreCode::read_only || error.sqlstate() == "25006";
+}
+
 bool is_rejected_login(const StoreError& error) {
   return error.code() == StoreCode::unreachable &&
          failure_mentions(
              error, {"authentication", "password", "pg_hba.conf", "may not log in", "certificate"});
 }
 
-std::string remedy_unless_outage(const StoreError& error, const ConnectionOptions& database) {
+std::string remedy_unless_outage(const StoreError& error, const ConnectionOptions& database,
+                                 bool is_pooled) {
   // A failover passes through these states, and must kill no worker.
-  if (error.code() == StoreCode::read_only || error.code() == StoreCode::shutting_down) return {};
+  if (is_read_only_failure(error) || error.code() == StoreCode::shutting_down) return {};
   // RDS rotates managed passwords every week, and an IAM token lasts 15 minutes.
   if (is_rejected_login(error)) return "restart the worker with current credentials";
   if (error.code() == StoreCode::exhausted) {
     return "leave the role one connection for each wrapper, by shrinking the worker's pool or "
            "raising the limit";
   }
-  if (!error.sqlstate().empty()) {
-    return "check the locks and privileges on the table of incarnations, and the pooler's log";
+  constexpr const char* go_direct =
+      "if a pool is full, give ql3 run a direct connection with --dsn or QL3_DSN";
+  // PgBouncer reports its own errors in class 08. With auth_query, even a login waits for the pool.
+  if (is_pooled && (error.sqlstate().starts_with("08") ||
+                    failure_mentions(error, {"took too long", "timed out"}))) {
+    return go_direct;
   }
+  if (!error.sqlstate().empty())
+    return "check the locks and privileges on the table of incarnations";
   // With several hosts in the connection string, a standby responds while the primary is down.
   if (connection_setting(database, "host").find(',') != std::string::npos) return {};
-  if (!responds_to_ping(database)) return {};
-  return "if a pool is full, give ql3 run a direct connection with --dsn or QL3_DSN";
+  return responds_to_ping(database) ? go_direct : "";
 }
 
 }  // namespace ql3::cli::wrapper

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "cli/run/descendants.hpp"
+#include "cli/run/processes.hpp"
 #include "cli/run/system.hpp"
 
 namespace ql3::cli::wrapper {
@@ -15,11 +17,14 @@ bool Shutdown::is_stop_signal(int signal) { return signal == SIGTERM || signal =
 
 void Shutdown::request(int signal) {
   signal_ = signal;
-  if (!requested_at_) requested_at_ = BootClock::now();
+  if (requested_at_) return;
+  requested_at_ = BootClock::now();
+  heeding_ = descendants_heeding(signal);
 }
 
-void Shutdown::delivered(bool to_every_process) {
-  reach_ = to_every_process ? Reach::every_process : std::max(reach_, Reach::command);
+void Shutdown::delivered(bool by_sender) {
+  if (by_sender) heeding_.reset();
+  reach_ = by_sender || tree_.status() ? Reach::every_process : std::max(reach_, Reach::command);
 }
 
 Shutdown::Step Shutdown::step() {
@@ -39,6 +44,15 @@ Shutdown::Step Shutdown::step() {
   return result;
 }
 
+// A worker may ignore further signals while it finishes its jobs.
+bool Shutdown::only_deaf_processes_remain() const {
+  if (!heeding_ || !descendants_heeding(signal_).empty()) return false;
+  const std::vector<ProcessEntry> remaining = descendant_proc_entries();
+  return !remaining.empty() && std::ranges::none_of(remaining, [this](const ProcessEntry& entry) {
+    return heeding_->contains(entry.name);
+  });
+}
+
 Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status) {
   if (!command_ended_at_) command_ended_at_ = now;
   if (!requested()) {
@@ -56,7 +70,7 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
     reach_ = Reach::every_process;
   }
   // A program that an entrypoint started with "&" must not keep a dead worker's lease alive.
-  if (all_descendants_ignore(signal_)) {
+  if (reach_ != Reach::nobody && only_deaf_processes_remain()) {
     return {"its command has exited, and the remaining processes ignore the stop signal",
             std::nullopt};
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cli/run/launch.hpp"
@@ -20,8 +21,8 @@ class Shutdown {
 
   void request(int signal);
   bool requested() const { return signal_ != 0; }
-  // The stop signal has reached the command, or every process.
-  void delivered(bool to_every_process);
+  // The stop signal was forwarded, unless its sender had already signalled every process.
+  void delivered(bool by_sender);
 
   struct Step {
     std::string reason_to_kill;       // empty: the tree may live on
@@ -33,12 +34,15 @@ class Shutdown {
   enum class Reach { nobody, command, every_process };
 
   Step step_with_leftovers(Clock::Time now, int command_status);
+  bool only_deaf_processes_remain() const;
 
   const Launch& launch_;
   WorkerTree& tree_;
   Lease& lease_;
   int signal_ = 0;
   Reach reach_ = Reach::nobody;
+  // The processes that did not ignore the signal just before they got it, if that is known.
+  std::optional<std::set<std::string>> heeding_;
   std::optional<Clock::Time> requested_at_;
   std::optional<Clock::Time> command_ended_at_;
 };
