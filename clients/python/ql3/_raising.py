@@ -93,7 +93,9 @@ class RaisingCall:
             return
         stored, omitted = decode_result(self.call.outcome.detail, 0)
         with contextlib.suppress(Exception):
-            if not omitted and hint is not type(None) and restore(stored, hint) == result.value:
+            restored = restore(stored, hint)
+            # The types are compared too: an SDK's response may equal a plain dict, which lacks its attributes.
+            if not omitted and hint is not type(None) and type(restored) is type(result.value) and restored == result.value:
                 return
         log.warning("a repeat of %s cannot return the same %s; return a supported type, and name it in the action's "
                     "return annotation or in returns=", self._describe(), type(result.value).__name__)
