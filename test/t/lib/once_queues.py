@@ -193,7 +193,9 @@ class Celery(Queue):
         (self.folder / "celeryconfig.py").write_text("result_extended = task_track_started = True\nimports = ['celery_charge']\n")
         url = self.url.replace("postgresql:", "postgresql+psycopg:")
         self.environment |= {"CELERY_BROKER_URL": f"sqla+{url}", "CELERY_RESULT_BACKEND": f"db+{url}", "CELERY_CONFIG_MODULE": "celeryconfig"}
-        self.execute(sys.executable, "-c", "from celery_tasks import app; app.AsyncResult('creates the tables').state")
+        # Celery creates its tables at first use, which fails if a worker and a caller do so at once.
+        self.execute(sys.executable, "-c", "from celery_tasks import app; app.AsyncResult('none').state; "
+                                           "app.connection().channel().queue_declare('celery')")
 
     def add(self, address):
         self.execute(*self.command, "call", "ship", "--args", json.dumps([request_of(address), address]))
