@@ -12,7 +12,7 @@ version := $(shell sed -nE "s/^default_version *= *'(.*)'.*/\1/p" ql3.control)
 views := $(shell tools/view-names)
 
 # Headers of the server and of libraries are not ours to warn about.
-language = -std=c++20 -Isrc -Itest/unit -isystem $(shell $(PG_CONFIG) --includedir-server) \
+language = -std=c++20 -Isrc -I$(unified)/embedded -Itest/unit -isystem $(shell $(PG_CONFIG) --includedir-server) \
 	-isystem $(shell $(PG_CONFIG) --includedir) -DQL3_VERSION='"$(version)"' -DQL3_VIEWS='"$(views)"' \
 	-Wno-register
 # A count is an int here as it is in the server; an index made of one is no finding.
@@ -25,7 +25,8 @@ sources.cli = $(call find,src/cli,*.cpp)
 sources.pg = $(call find,src/pg,*.cpp)
 sources.test-core = $(call find,test/unit,core_*_test.cpp)
 sources.test-client = $(filter-out $(sources.test-core) $(call find,test/unit,cli_*),$(call find,test/unit,*_test.cpp))
-inputs := $(call find,src test/unit,*.[ch]pp) $(call find,src,*.inc) test/checkers/rules.mk
+embedded := $(patsubst src/%,$(unified)/embedded/%.inc,$(call find,src/cli,*.sql))
+inputs := $(call find,src test/unit,*.[ch]pp) $(call find,src,*.inc) $(embedded) test/checkers/rules.mk
 
 all_units := $(foreach part,$(parts),\
 	$(or $(shell tools/unity $(unified)/$(part) $(sources.$(part))),$(error tools/unity failed)))
@@ -38,6 +39,11 @@ build/clang/%.done: $(unified)/%.cpp $(inputs)
 	@echo 'CLANG $*'
 	@$(CLANG) $(language) $(warnings) -Werror -fsyntax-only $<
 	@touch $@
+
+# The CLI includes its SQL files as string literals, as in CMakeLists.txt.
+$(embedded): $(unified)/embedded/%.inc: src/%
+	@mkdir -p $(@D)
+	@{ printf 'R"sql('; cat $<; echo ')sql"'; } >$@
 
 # The same units with another compiler: CXX=g++-11.
 other: $(call outputs,$(parts),build/other/$(CXX)/%.done)
@@ -71,7 +77,7 @@ $(tidy_units:.cpp=.done): %.done: %.cpp .clang-tidy test/checkers/exempt.txt $(i
 cppcheck: build/cppcheck.done
 build/cppcheck.done: $(inputs)
 	@cppcheck --quiet --std=c++20 --language=c++ --enable=warning,performance,portability --inline-suppr \
-		--suppress=passedByValue --error-exitcode=1 -Isrc src
+		--suppress=passedByValue --error-exitcode=1 -Isrc -I$(unified)/embedded src
 	@touch $@
 
 # KIND=address: AddressSanitizer and UBSanitizer, of everything. KIND=thread: ThreadSanitizer, of what has threads.
@@ -86,7 +92,7 @@ runtime.address = -static-libasan -static-libubsan
 libraries = $(runtime.$(KIND)) -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
 objects = $(call outputs,$1,$(out)/%.o)
 
-$(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk
+$(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk | $(embedded)
 	@mkdir -p $(@D)
 	@echo 'CXX $* ($(KIND))'
 	@$(compile) -MMD -MP -c -o $@ $<
