@@ -6,6 +6,7 @@
 extern "C" {
 #include "catalog/dependency.h"
 #include "executor/nodeModifyTable.h"
+#include "optimizer/clauses.h"
 #include "parser/analyze.h"
 #if PG_VERSION_NUM >= 160000
 #include "parser/parse_relation.h"
@@ -185,6 +186,14 @@ inline bool can_set_role(Oid member, Oid role) {
   return member_can_set_role(member, role);
 #else
   return is_member_of_role(member, role);
+#endif
+}
+
+inline Query* inline_function(PlannerInfo* planner, RangeTblEntry* entry) {
+#if PG_VERSION_NUM >= 190000
+  return inline_function_in_from(planner, entry);
+#else
+  return inline_set_returning_function(planner, entry);
 #endif
 }
 

@@ -10,6 +10,7 @@
 #include "pg/source/transition.hpp"
 
 extern "C" {
+#include "rewrite/rewriteHandler.h"
 #include "storage/lmgr.h"
 #include "utils/json.h"
 }
@@ -105,7 +106,7 @@ void check_relation(Oid relation, const named_object& named) {
 
 void check_order(Oid relation, const named_object& named) {
   column_origin const origin = trace_column(relation, "lost_at");
-  if (origin.access == column_access::indexed) return;
+  if (origin.access == column_access::indexed || sorts_running_jobs(named.name)) return;
   if (origin.access == column_access::not_plain)
     throw error(
         sqlstate::not_in_prerequisite_state,
@@ -168,7 +169,29 @@ struct attach_request {
   std::optional<std::int64_t> max_hold;
 };
 
+// A preset's documented view returns all rows of its source, through a function that no index can serve.
+Oid behind_preset_alias(Oid relation) {
+  (void)hold_relation(relation);
+  return call([&] {
+    if (get_rel_relkind(relation) != RELKIND_VIEW) return relation;
+    Relation const view = relation_open(relation, NoLock);
+    Query* const query = get_view_query(view);
+    const auto* const from = query->rtable == NIL ? nullptr : llast_node(RangeTblEntry, query->rtable);
+    Oid behind = InvalidOid;
+    if (from != nullptr && from->rtekind == RTE_FUNCTION && query->jointree->quals == nullptr) {
+      Node* const called = linitial_node(RangeTblFunction, from->functions)->funcexpr;
+      const auto* const function = IsA(called, FuncExpr) ? reinterpret_cast<FuncExpr*>(called) : nullptr;
+      std::string_view const name = function == nullptr ? "" : get_func_name(function->funcid);
+      if (name.starts_with("ql3_") && name.ends_with("_alias_rows"))
+        behind = get_typ_typrelid(function->funcresulttype);
+    }
+    relation_close(view, NoLock);
+    return OidIsValid(behind) ? behind : relation;
+  });
+}
+
 void check_and_lock_relation(attach_request& request, Oid relation, bool allow_slow) {
+  relation = behind_preset_alias(relation);
   request.relation = hold_relation(relation);
   check_source_columns(relation);
   if (!allow_slow) check_order(relation, request.relation);

@@ -1,10 +1,13 @@
 #include "pg/source/index.hpp"
 
 #include "pg/server/compat.hpp"
+#include "pg/source/inlining.hpp"
+#include "pg/source/rights.hpp"
 
 extern "C" {
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_namespace.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
 #include "optimizer/optimizer.h"
@@ -27,13 +30,45 @@ constexpr int depth_max = 32;
 struct leading_key {
   AttrNumber column;
   Node* expression;
+  Bitmapset* fixed;  // columns that have one value in the query, and may come before it
 };
+
+Node* without_relabeling(Node* expression) {
+  while (expression != nullptr && IsA(expression, RelabelType))
+    expression = reinterpret_cast<Node*>(reinterpret_cast<RelabelType*>(expression)->arg);
+  return expression;
+}
+
+// The columns of range table entry `table` that WHERE sets equal to a constant.
+Bitmapset* fixed_columns(int table, Node* condition) {
+  if (condition == nullptr) return nullptr;
+  if (is_andclause(condition)) {
+    Bitmapset* all = nullptr;
+    ListCell* cell;
+    foreach (cell, reinterpret_cast<BoolExpr*>(condition)->args)
+      all = bms_join(all, fixed_columns(table, static_cast<Node*>(lfirst(cell))));
+    return all;
+  }
+  if (!is_opclause(condition)) return nullptr;
+  auto* const comparison = reinterpret_cast<OpExpr*>(condition);
+  if (list_length(comparison->args) != 2 || get_mergejoin_opfamilies(comparison->opno) == NIL) return nullptr;
+  Node* const left = without_relabeling(get_leftop(comparison));
+  if (!IsA(left, Var) || !IsA(without_relabeling(get_rightop(comparison)), Const)) return nullptr;
+  const auto* const column = reinterpret_cast<Var*>(left);
+  bool const is_of_table = static_cast<int>(column->varno) == table && column->varlevelsup == 0 && column->varattno > 0;
+  return is_of_table ? bms_make_singleton(column->varattno) : nullptr;
+}
 
 // Both expressions are compared as they were parsed. To simplify one, as RelationGetIndexExpressions() does, is to call
 // its immutable functions, and whoever owns the relation would run code with the rights of whoever asks.
 bool begins_with(Relation index, const leading_key& wanted) {
   if (index->rd_rel->relam != BTREE_AM_OID || !index->rd_index->indisvalid) return false;
-  AttrNumber const column = index->rd_index->indkey.values[0];
+  const int16* const keys = index->rd_index->indkey.values;
+  int first = 0;
+  while (first + 1 < index->rd_index->indnkeyatts && keys[first] > 0 && keys[first] != wanted.column &&
+         bms_is_member(keys[first], wanted.fixed))
+    ++first;
+  AttrNumber const column = keys[first];
   if (wanted.expression == nullptr) return column == wanted.column;
   if (column != 0) return false;
   bool null = false;
@@ -72,11 +107,11 @@ column_origin trace_expression(Query* query, Node* expression) {
   if (entry->rtekind != RTE_RELATION || entry->relkind == RELKIND_VIEW) return not_plain;
   Node* const kept = static_cast<Node*>(copyObjectImpl(expression));
   ChangeVarNodes(kept, table, 1, 0);
-  if (!leads_index(entry->relid, {0, kept})) return not_plain;
+  if (!leads_index(entry->relid, {0, kept, fixed_columns(table, query->jointree->quals)})) return not_plain;
   return {column_access::indexed, entry->relid, 0};
 }
 
-column_origin trace(Oid relation, AttrNumber column, int depth);
+column_origin trace(Oid relation, AttrNumber column, Bitmapset* fixed, int depth);
 
 column_origin trace_query(Query* query, AttrNumber column, int depth) {
   constexpr column_origin not_plain{column_access::not_plain, InvalidOid, 0};
@@ -88,15 +123,20 @@ column_origin trace_query(Query* query, AttrNumber column, int depth) {
   if (entry == nullptr || entry->resjunk) return not_plain;
   Node* expression = strip_implicit_coercions(reinterpret_cast<Node*>(entry->expr));
   for (;;) {
-    while (expression != nullptr && IsA(expression, RelabelType))
-      expression = reinterpret_cast<Node*>(reinterpret_cast<RelabelType*>(expression)->arg);
+    expression = without_relabeling(expression);
     if (expression == nullptr) return not_plain;
     if (!IsA(expression, Var)) return trace_expression(query, expression);
     auto* variable = reinterpret_cast<Var*>(expression);
     if (variable->varlevelsup != 0 || variable->varattno <= 0) return not_plain;
     RangeTblEntry* entry_of = rt_fetch(variable->varno, query->rtable);
     switch (entry_of->rtekind) {
-      case RTE_RELATION: return trace(entry_of->relid, variable->varattno, depth + 1);
+      case RTE_RELATION:
+        return trace(entry_of->relid, variable->varattno,
+                     fixed_columns(static_cast<int>(variable->varno), query->jointree->quals), depth + 1);
+      case RTE_FUNCTION: {
+        Query* const body = inlined_query(entry_of);
+        return body == nullptr ? not_plain : trace_query(body, variable->varattno, depth + 1);
+      }
       case RTE_SUBQUERY: return trace_query(entry_of->subquery, variable->varattno, depth + 1);
       case RTE_JOIN: expression = static_cast<Node*>(list_nth(entry_of->joinaliasvars, variable->varattno - 1)); break;
       default: return not_plain;
@@ -104,7 +144,7 @@ column_origin trace_query(Query* query, AttrNumber column, int depth) {
   }
 }
 
-column_origin trace(Oid relation, AttrNumber column, int depth) {
+column_origin trace(Oid relation, AttrNumber column, Bitmapset* fixed, int depth) {
   if (depth > depth_max) return {column_access::not_plain, InvalidOid, 0};
   Relation opened = relation_open(relation, AccessShareLock);
   column_origin found;
@@ -112,7 +152,8 @@ column_origin trace(Oid relation, AttrNumber column, int depth) {
     // The stored rule is shared with the relation cache: read only, so no copy.
     found = trace_query(get_view_query(opened), column, depth);
   } else {
-    bool const indexed = opened->rd_rel->relkind == RELKIND_FOREIGN_TABLE || leads_index(relation, {column, nullptr});
+    bool const indexed =
+        opened->rd_rel->relkind == RELKIND_FOREIGN_TABLE || leads_index(relation, {column, nullptr, fixed});
     found = {indexed ? column_access::indexed : column_access::not_indexed, relation, column};
   }
   relation_close(opened, AccessShareLock);
@@ -185,7 +226,19 @@ bool is_partition_key(const column_origin& column) {
 bool reads_far(Oid relation) { return is_far(relation, 0); }
 
 column_origin trace_column(Oid relation, const char* column) {
-  return call([&] { return trace(relation, get_attnum(relation, column), 0); });
+  column_origin found{column_access::not_plain, InvalidOid, 0};
+  // A function's body is parsed as the owner. One that no longer parses is reported when the source is read.
+  pending_triggers_stay const others;
+  (void)discard([&] {
+    found = call([&] {
+      Relation const opened = relation_open(relation, AccessShareLock);
+      become_source_owner(opened->rd_rel->relowner);
+      relation_close(opened, NoLock);
+      XactReadOnly = true;
+      return trace(relation, get_attnum(relation, column), nullptr, 0);
+    });
+  });
+  return found;
 }
 
 }  // namespace ql3::pg

@@ -13,10 +13,17 @@ struct column_origin {
   AttrNumber column;  // its column there; 0 for an expression
 };
 
-// REQUIRES: the relation exists. A column is plain when every view on the way hands it through unchanged (joins and
-// plain subqueries too; no aggregate, DISTINCT, set operation or window). An expression over a table's columns counts
-// as plain where an index begins with it. A partial index counts; an invalid one does not.
+// REQUIRES: the relation exists. A column is plain when every view on the way hands it through unchanged (joins, plain
+// subqueries and inlined functions too; no aggregate, DISTINCT, set operation or window). An expression over a table's
+// columns counts as plain where an index begins with it. Index keys that the query compares with a constant are
+// skipped. A partial index counts; an invalid one does not.
 column_origin trace_column(Oid relation, const char* column);
+
+// Procrastinate and Solid Queue store no usable start time, so their presets sort the running jobs. The queue's own
+// tables and indexes keep finished and waiting jobs out of that.
+inline bool sorts_running_jobs(std::string_view source_name) {
+  return source_name == "ql3_procrastinate_source" || source_name == "ql3_solid_queue_source";
+}
 
 // Does the table have partitions by this very column, alone or before others?
 bool is_partition_key(const column_origin& column);

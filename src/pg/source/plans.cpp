@@ -8,7 +8,6 @@
 #include "pg/source/index.hpp"
 
 extern "C" {
-#include "nodes/nodeFuncs.h"
 #include "utils/plancache.h"
 #include "utils/varlena.h"
 }
@@ -98,29 +97,6 @@ QL3_AFTER_PARSE(compare_relation) {
       !reads_only(query->rtable, expected_relation))
     ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("the relation was replaced concurrently")));
   if (next_after_parse != nullptr) QL3_RUN_AFTER_PARSE(next_after_parse);
-}
-
-bool is_true(const Node* condition) {
-  if (!IsA(condition, Const)) return false;
-  const auto* const value = reinterpret_cast<const Const*>(condition);
-  return !value->constisnull && DatumGetBool(value->constvalue);
-}
-
-// What the rewriter adds for row security are conditions on a table. Answers the first such table through `found`.
-bool find_policy(Node* node, void* found) {
-  // Before 16 a walker is declared without its parameters.
-  auto* const again = reinterpret_cast<bool (*)()>(reinterpret_cast<void*>(find_policy));
-  if (node == nullptr) return false;
-  if (IsA(node, Query)) return query_tree_walker(reinterpret_cast<Query*>(node), again, found, QTW_EXAMINE_RTES_BEFORE);
-  if (!IsA(node, RangeTblEntry)) return expression_tree_walker(node, again, found);
-  const auto* const table = reinterpret_cast<const RangeTblEntry*>(node);
-  ListCell* cell;
-  foreach (cell, table->securityQuals) {
-    if (is_true(static_cast<Node*>(lfirst(cell)))) continue;
-    *static_cast<Oid*>(found) = table->relid;
-    return true;
-  }
-  return false;
 }
 
 void free_plans(source_plans& slot) {
@@ -330,21 +306,6 @@ bool fits_type(Oid type, std::string_view id) noexcept {
     case INT8OID: return is_digits(id, "9223372036854775807", "9223372036854775808");
     default: return true;
   }
-}
-
-Oid table_with_policy(SPIPlanPtr plan) {
-  return call([&] {
-    Oid found = InvalidOid;
-    ListCell* cell;
-    foreach (cell, SPI_plan_get_plan_sources(plan)) {
-      auto* const parsed = static_cast<CachedPlanSource*>(lfirst(cell));
-      if (!parsed->dependsOnRLS) continue;
-      ListCell* query;
-      foreach (query, parsed->query_list)
-        if (find_policy(static_cast<Node*>(lfirst(query)), &found)) return found;
-    }
-    return found;
-  });
 }
 
 only_from::only_from(Oid relation) noexcept : outer_(std::exchange(expected_relation, relation)) {}

@@ -51,9 +51,6 @@ void check_source_columns(Oid relation);
 // Is the text valid input for the type of the source's id? If not, the source has no such target.
 bool fits_type(Oid type, std::string_view id) noexcept;
 
-// A table whose row security decides what the role sees that the plan was last run as; or none.
-Oid table_with_policy(SPIPlanPtr plan);
-
 // While it lives, a plan above is parsed on this relation or not at all (42P01).
 class only_from {
  public:

@@ -7,6 +7,7 @@
 #include "pg/session/session.hpp"
 #include "pg/source/plans.hpp"
 #include "pg/source/rights.hpp"
+#include "pg/source/row_security.hpp"
 #include "pg/table/row.hpp"
 
 extern "C" {

@@ -37,7 +37,23 @@ message_text<384> names_of(const per_source<source>& some) {
       .named("paused");
 }
 
+// A preset's view reports other damage itself.
+blindness unresolved(const source& from, const char* code, std::string_view problem) {
+  std::optional<std::string_view> const preset = preset_of(from);
+  if (!preset) return blind(code, problem);
+  message_text<512> text;
+  text << problem << "; repair it with: ql3 attach --preset ";
+  for (const char& each : *preset) text << (each == '_' ? "-" : std::string_view(&each, 1));
+  return blind(code, (text << " --kind " << from.kind).view());
+}
+
 }  // namespace
+
+std::optional<std::string_view> preset_of(const source& from) {
+  for (std::string_view const each : {"graphile_worker", "oban", "pg_boss", "procrastinate", "river", "solid_queue"})
+    if (from.name == (message_text<64>() << "ql3_" << each << "_source").view()) return each;
+  return std::nullopt;
+}
 
 std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int position) {
   if (given.is_null(position)) return std::nullopt;
@@ -136,8 +152,9 @@ std::optional<blindness> resolve(const source& from, resolved_source& to) {
     return now;
   });
   if (!OidIsValid(to.owner))
-    return blind("42P01",
-                 (message_text<256>() << "relation " << from.schema << "." << from.name << " does not exist").view());
+    return unresolved(
+        from, "42P01",
+        (message_text<256>() << "relation " << from.schema << "." << from.name << " does not exist").view());
   if (to.owner == from.owner_id) return std::nullopt;
   // After a restore the owner has another OID, but the name that the dump recorded.
   bool const fits = call([&] {
@@ -145,9 +162,11 @@ std::optional<blindness> resolve(const source& from, resolved_source& to) {
            (from.of_extension && OidIsValid(getExtensionOfObject(RelationRelationId, to.relation)));
   });
   if (fits) return std::nullopt;
-  return blind("42501", (message_text<256>() << "detach and attach the source again: relation " << from.schema << "."
-                                             << from.name << " no longer belongs to role " << from.owner)
-                            .view());
+  std::string_view const advice = preset_of(from) ? "" : "detach and attach the source again: ";
+  return unresolved(from, "42501",
+                    (message_text<256>() << advice << "relation " << from.schema << "." << from.name
+                                         << " no longer belongs to role " << from.owner)
+                        .view());
 }
 
 void warn_blind(const source& which, const blindness& why) {

@@ -83,6 +83,9 @@ struct resolved_source {
 // owner is the same one; what the script of an extension attached belongs to whoever has the extension.
 std::optional<blindness> resolve(const source& from, resolved_source& to);
 
+// The name of the preset whose view the source is, with underscores for hyphens; or nothing.
+std::optional<std::string_view> preset_of(const source& from);
+
 blindness blind(const char* sqlstate, std::string_view message);
 blindness blind(const ErrorData* raised);
 void warn_blind(const source& which, const blindness& why);

@@ -85,7 +85,7 @@ Datum sql_survey_jobs(FunctionCallInfo fcinfo) {
 // A column named host can mean anything in a source that was written for a custom probe, so it is not enough.
 bool names_workers(const source& from) {
   resolved_source found{};
-  if (resolve(from, found)) return false;
+  if (resolve(from, found)) return preset_of(from).has_value();
   auto const has = [&](const char* column) { return call([&] { return get_attnum(found.relation, column) > 0; }); };
   bool const is_preset = from.name.substr(0, 4) == "ql3_" && has("host") && has("pid") && has("started_at");
   return is_preset || has("worker_name") || has("incarnation_state");
