@@ -1,12 +1,13 @@
 -- Preset for graphile-worker (https://worker.graphile.org).
 -- Print its SQL with: ql3 attach --preset graphile-worker --dry-run
 --
--- Revision: 2
+-- Revision: 3
 -- Releases: graphile-worker 0.16 and later
 -- Schema: graphile_worker
 -- Table: _private_jobs
--- Columns: _private_jobs locked_at locked_by attempts max_attempts run_at last_error job_queue_id
--- Columns: _private_job_queues locked_at locked_by
+-- Columns: _private_jobs id:integer locked_at:timestamptz locked_by:text attempts:integer
+-- Columns: _private_jobs max_attempts:integer created_at run_at last_error job_queue_id
+-- Columns: _private_job_queues id locked_at locked_by
 -- Records: ql3_graphile_worker_connections
 -- View: ql3_lost
 -- Transition: ql3_put_back
@@ -23,118 +24,138 @@
 -- limit. Split longer jobs, or raise minResetLockedInterval and maxResetLockedInterval to make the
 -- check rarer. It also runs soon after each worker starts.
 
--- Section: install
--- Include: incarnation
+-- Define: when
+WHEN (current_setting('application_name') LIKE 'ql3:%')
 
--- Include: deaths
-
--- Workers register the ID with which they lock jobs: their own in 0.16, their pool's from 0.17.
-CREATE TABLE IF NOT EXISTS @schema@.ql3_workers (
-  id   text PRIMARY KEY,
-  host text NOT NULL,
-  pid  integer NOT NULL
-);
-
--- The "ql3 run" incarnation behind each such ID. Unwrapped workers write nothing here.
-CREATE TABLE IF NOT EXISTS @schema@.@prefix@_connections (
-  id          text PRIMARY KEY,
-  incarnation text COLLATE "C",
-  seen_at     timestamptz NOT NULL
-);
-
--- Include: ownership
-
--- Revision 1 lacks these columns. Its rows have no known registration time.
-ALTER TABLE @schema@.ql3_workers
-  ADD COLUMN IF NOT EXISTS registered_at timestamptz,
-  ADD COLUMN IF NOT EXISTS seen_at timestamptz NOT NULL DEFAULT now();
-ALTER TABLE @schema@.ql3_workers ALTER COLUMN registered_at SET DEFAULT now();
-CREATE INDEX IF NOT EXISTS ql3_workers_seen_at ON @schema@.ql3_workers (seen_at);
-CREATE INDEX IF NOT EXISTS @prefix@_connections_seen_at ON @schema@.@prefix@_connections (seen_at);
-
--- An idle worker registers only once, so age alone does not show that it is gone. A registration
--- is pruned after a day without a job if it is a one-shot runner's, or if 10,000 are more recent.
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_registered() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  busy constant text[] := ARRAY(SELECT DISTINCT locked_by FROM @table@
-                                 WHERE locked_at IS NOT NULL AND locked_by IS NOT NULL);
-  cutoff constant timestamptz := (SELECT seen_at FROM @schema@.ql3_workers
-                                   WHERE id NOT LIKE 'otpool-%'
-                                   ORDER BY seen_at DESC OFFSET 10000 LIMIT 1);
-BEGIN
-  UPDATE @schema@.ql3_workers SET seen_at = now()
-   WHERE id = ANY (ARRAY(SELECT id FROM @schema@.ql3_workers
-                          WHERE id = ANY (busy) AND seen_at < now() - interval '1 hour'
-                            FOR UPDATE SKIP LOCKED));
-  DELETE FROM @schema@.ql3_workers
-   WHERE id = ANY (ARRAY(SELECT id FROM @schema@.ql3_workers
-                          WHERE seen_at < now() - interval '1 day'
-                            AND (id LIKE 'otpool-%' OR seen_at <= cutoff) AND id <> ALL (busy)
-                          LIMIT 1000 FOR UPDATE SKIP LOCKED));
-  RETURN NULL;
-EXCEPTION WHEN serialization_failure THEN
-  RETURN NULL;  -- The registration must succeed. A later one prunes.
-END $$;
-REVOKE ALL ON FUNCTION @schema@.@prefix@_registered() FROM PUBLIC;
-
-DROP TRIGGER IF EXISTS ql3_registered ON @schema@.ql3_workers;
-CREATE TRIGGER ql3_registered AFTER INSERT ON @schema@.ql3_workers
-  FOR EACH ROW EXECUTE FUNCTION @schema@.@prefix@_registered();
+-- Only the first job of a batch needs work.
+-- Define: taken
+NEW.locked_by IS NOT NULL AND (NEW.locked_by OPERATOR(pg_catalog.=) OLD.locked_by) IS NOT TRUE
+        AND (NEW.locked_by OPERATOR(pg_catalog.=) pg_catalog.current_setting('@cache@_locker', true))
+            IS NOT TRUE
 
 -- Writes once an hour for each ID. A pruned row returns with the worker's next job.
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  PERFORM FROM @schema@.@prefix@_connections
-    WHERE id = NEW.locked_by AND seen_at > now() - interval '1 hour';
-  IF FOUND OR NEW.locked_by IS NULL OR NEW.locked_by = OLD.locked_by THEN
-    RETURN NULL;
-  END IF;
-  INSERT INTO @schema@.@prefix@_connections
-  VALUES (NEW.locked_by, @schema@.@prefix@_incarnation(), now())
-      ON CONFLICT (id) DO UPDATE SET seen_at = excluded.seen_at;
-  DELETE FROM @schema@.@prefix@_connections
-   WHERE id = ANY (ARRAY(SELECT id FROM @schema@.@prefix@_connections AS c
-                          WHERE seen_at < now() - interval '1 day'
-                            AND NOT EXISTS (SELECT FROM @table@
-                                             WHERE locked_at IS NOT NULL AND locked_by = c.id)
-                          LIMIT 100 FOR UPDATE SKIP LOCKED));
-  RETURN NULL;
-END $$;
+-- Define: record
+unused := CASE WHEN @reparse@
+                     THEN pg_catalog.set_config('@cache@_locker', NEW.locked_by, true) END;
+      PERFORM FROM @home@.@records@
+        WHERE id OPERATOR(pg_catalog.=) NEW.locked_by AND @reparse@
+          AND seen_at OPERATOR(pg_catalog.>) (pg_catalog.now() OPERATOR(pg_catalog.-) interval '1 hour');
+      IF NOT FOUND THEN
+        PERFORM @home@.@prefix@_prune();
+        INSERT INTO @home@.@records@ SELECT NEW.locked_by, worker[2], pg_catalog.now()
+         WHERE @reparse@
+            ON CONFLICT (id) DO UPDATE SET seen_at = excluded.seen_at;
+      END IF
 
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER UPDATE OF locked_by ON @table@
-  FOR EACH ROW WHEN (current_setting('application_name') LIKE 'ql3:%')
-  EXECUTE FUNCTION @schema@.@prefix@_taken();
+-- Define: finished
+a.seen_at < now() - interval '1 day'
+AND NOT EXISTS (SELECT FROM @table@ WHERE locked_at IS NOT NULL AND locked_by = a.id)
 
--- Include: truncate
+-- Define: other_damage
+(SELECT 'the alias ql3_workers, through which workers register, is missing'
+        WHERE NOT EXISTS (SELECT FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace
+                           WHERE relname = 'ql3_workers' AND nspname = @schema_name@))
 
--- Running jobs. Only generated IDs identify a worker: several processes can share an ID that the
--- application chose. With useNodeTime, locked_at comes from the worker's clock and may be early.
-CREATE OR REPLACE VIEW @source@ AS
-SELECT j.id,
-       j.attempts AS run_id,
-       'locked'::text AS status,
+-- Define: taken_at
+j.locked_at
+
+-- Define: source_columns
+id bigint, run_id smallint, status text, created_at timestamptz, lost_at timestamptz,
+  host text, pid integer, started_at timestamptz, worker_name text
+
+-- Only generated IDs identify a worker: several processes can share an ID that the application
+-- chose. With useNodeTime, locked_at comes from the worker's clock and may be early.
+-- Define: running
+SELECT j.id::bigint,
+       j.attempts::smallint,
+       'locked'::text,
        j.created_at,
-       j.locked_at AS lost_at,
+       j.locked_at,
        w.host,
        w.pid,
-       greatest(j.locked_at, w.registered_at) AS started_at,
-       NULL::text AS worker_name,
-       c.incarnation,
-       i.incarnation_state,
-       i.incarnation_status
+       greatest(j.locked_at, w.registered_at),
+       NULL::text,
+       @incarnation_columns@
   FROM @table@ AS j
  CROSS JOIN LATERAL (
          SELECT j.locked_by LIKE 'pool-%' OR j.locked_by LIKE 'otpool-%'
              OR (j.locked_by LIKE 'worker-%' AND octet_length(j.locked_by) = 25
                  AND translate(substr(j.locked_by, 8), '0123456789abcdef', '') = '')
        ) AS locker (is_generated)
-  LEFT JOIN @schema@.ql3_workers AS w ON w.id = j.locked_by AND locker.is_generated
-  LEFT JOIN @schema@.@prefix@_connections AS c ON c.id = j.locked_by AND locker.is_generated
-  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = c.incarnation
- WHERE j.locked_at IS NOT NULL;
+  LEFT JOIN @home@.ql3_workers AS w ON w.id = j.locked_by AND locker.is_generated
+  LEFT JOIN @home@.@records@ AS a ON a.id = j.locked_by AND locker.is_generated
+  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.locked_at IS NOT NULL
+
+-- Section: install
+-- Include: relocate
+
+-- Workers register the ID with which they lock jobs: their own in 0.16, their pool's from 0.17.
+CREATE TABLE IF NOT EXISTS @home@.ql3_workers (
+  id   text PRIMARY KEY,
+  host text NOT NULL,
+  pid  integer NOT NULL
+);
+
+-- The "ql3 run" incarnation behind each such ID. Unwrapped workers write nothing here.
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_connections (
+  id          text PRIMARY KEY,
+  incarnation text COLLATE "C",
+  seen_at     timestamptz NOT NULL
+);
+
+-- Revision 1 lacks these columns. Its rows have no known registration time.
+ALTER TABLE @home@.ql3_workers
+  ADD COLUMN IF NOT EXISTS registered_at timestamptz,
+  ADD COLUMN IF NOT EXISTS seen_at timestamptz NOT NULL DEFAULT now();
+ALTER TABLE @home@.ql3_workers ALTER COLUMN registered_at SET DEFAULT now();
+CREATE INDEX IF NOT EXISTS ql3_workers_seen_at ON @home@.ql3_workers (seen_at);
+CREATE INDEX IF NOT EXISTS @prefix@_connections_seen_at ON @home@.@prefix@_connections (seen_at);
+
+-- An idle worker registers only once, so age alone does not show that it is gone. A registration
+-- is pruned after a day without a job if it is a one-shot runner's, or if 10,000 are more recent.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_registered() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  busy text[];
+  cutoff timestamptz;
+BEGIN
+  PERFORM @home@.@prefix@_intact(false);  -- another role's view may have taken the table's name
+  busy := ARRAY(SELECT DISTINCT locked_by FROM @table@
+                 WHERE locked_at IS NOT NULL AND locked_by IS NOT NULL);
+  cutoff := (SELECT seen_at FROM @home@.ql3_workers
+              WHERE id NOT LIKE 'otpool-%'
+              ORDER BY seen_at DESC OFFSET 10000 LIMIT 1);
+  UPDATE @home@.ql3_workers SET seen_at = now()
+   WHERE id = ANY (ARRAY(SELECT id FROM @home@.ql3_workers
+                          WHERE id = ANY (busy) AND seen_at < now() - interval '1 hour'
+                            FOR UPDATE SKIP LOCKED));
+  DELETE FROM @home@.ql3_workers
+   WHERE id = ANY (ARRAY(SELECT id FROM @home@.ql3_workers
+                          WHERE seen_at < now() - interval '1 day'
+                            AND (id LIKE 'otpool-%' OR seen_at <= cutoff) AND id <> ALL (busy)
+                          LIMIT 1000 FOR UPDATE SKIP LOCKED));
+  RETURN NULL;
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;  -- The registration must succeed. A later one prunes.
+END $$;
+
+DROP TRIGGER IF EXISTS ql3_registered ON @home@.ql3_workers;
+CREATE TRIGGER ql3_registered AFTER INSERT ON @home@.ql3_workers
+  FOR EACH ROW EXECUTE FUNCTION @home@.@prefix@_registered();
+
+-- The application's code names the table in the queue's schema.
+DO $$
+BEGIN
+  IF @home_name@ <> @schema_name@ THEN
+    DROP TABLE IF EXISTS @schema@.ql3_workers;
+    CREATE VIEW @schema@.ql3_workers AS SELECT * FROM @home@.ql3_workers;
+  END IF;
+END $$;
+
+-- Include: record
+
+-- Include: source
 
 -- Unlocks the job and its named queue. A job has failed for good when it has no attempts left;
 -- graphile-worker's permanently_fail_jobs() marks it in the same way.
@@ -145,14 +166,16 @@ DECLARE
   job record;
   death record;
 BEGIN
-  SELECT id, attempts, max_attempts, run_at, job_queue_id, locked_by INTO job
+  SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
+         job_queue_id::bigint, locked_by::text
+    INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND attempts = judged_run::integer AND locked_at = judged_lost_at
      FOR UPDATE;
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @schema@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts);
+  death := @home@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts);
   IF death.deaths > 1 THEN
     job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';
   END IF;
@@ -177,8 +200,15 @@ BEGIN
   RETURN true;
 END $$;
 
--- Section: remove
--- Include: remove
+-- Include: aliases
 
-DROP TABLE IF EXISTS @schema@.ql3_workers;
-DROP FUNCTION IF EXISTS @schema@.@prefix@_registered();
+-- Include: close
+
+-- graphile-worker enables row security, so the roles that may be workers are known.
+DO $$
+BEGIN
+  IF current_setting('ql3_preset.workers') <> 'PUBLIC' THEN
+    EXECUTE format('GRANT INSERT ON %s TO %s', '@schema@.ql3_workers',
+                   current_setting('ql3_preset.workers'));
+  END IF;
+END $$;

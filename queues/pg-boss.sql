@@ -1,19 +1,22 @@
 -- Preset for pg-boss (https://pgboss.io). Print its SQL with: ql3 attach --preset pg-boss --dry-run
 --
--- The index's condition on started_on keeps pg-boss's own statements from choosing it.
+-- The form of the index's condition keeps pg-boss's own statements from choosing it.
 --
--- Revision: 2
+-- Revision: 3
 -- Releases: pg-boss 10, 11 and 12
 -- Schema: pgboss
 -- Table: job
--- Columns: job name state started_on retry_count retry_limit start_after output dead_letter
+-- Columns: job id:uuid name:text state started_on:timestamptz retry_count:integer output:jsonb
+-- Columns: job retry_limit:integer retry_delay retry_backoff dead_letter
+-- Columns: job created_on start_after keep_until completed_on
 -- Columns: queue name
 -- Columns: version version
 -- Records: ql3_pg_boss_attempts
 -- View: ql3_lost
 -- Transition: ql3_put_back
--- Index: ql3_started (started_on, id)
--- Index: WHERE state OPERATOR(pg_catalog.=) 'active' AND started_on OPERATOR(pg_catalog.>) 'epoch'
+-- Index: ql3_by_state (state, started_on, id)
+-- Index: WHERE pg_catalog.num_nonnulls(started_on) OPERATOR(pg_catalog.>) 0
+-- Retired: ql3_started ql3_active ql3_taken ql3_pg_boss_finished
 
 -- Section: notes
 -- Worker identity: pg-boss 12.36 and later records it, if you leave application_name unset. With an
@@ -43,15 +46,66 @@ BEGIN
   END IF;
 END $$;
 
--- Section: install
--- Include: incarnation
+-- Define: taken
+NEW.state OPERATOR(pg_catalog.=) 'active' AND OLD.state OPERATOR(pg_catalog.<>) 'active'
+        AND NEW.started_on IS NOT NULL
 
--- Include: deaths
+-- Define: host_and_pid
+(
+        SELECT ARRAY[host, pid::text]
+          FROM @home@.@prefix@_find_worker(@home@.@prefix@_client_name()))
+
+-- Define: record
+INSERT INTO @home@.@records@
+      SELECT NEW.id, NEW.started_on, NEW.name, worker[3], worker[4]::integer, worker[2],
+             pg_catalog.statement_timestamp()
+       WHERE @reparse@
+          ON CONFLICT (job_id, started_on, queue) DO UPDATE
+         SET host = excluded.host, pid = excluded.pid, incarnation = excluded.incarnation,
+             taken_at = excluded.taken_at
+
+-- Define: is_active
+j.state = 'active' AND num_nonnulls(j.started_on) > 0
+
+-- Define: finished
+NOT EXISTS (SELECT FROM @table@ AS j
+             WHERE j.id = a.job_id AND j.started_on = a.started_on AND @is_active@)
+
+-- Define: source_columns
+id uuid, run_id integer, status text, created_at timestamptz, lost_at timestamptz,
+  host text, pid integer, started_at timestamptz, queue text, worker_name text
+
+-- An application can use one ID in several queues, but a source must not list an ID twice, so such
+-- jobs are listed one after another.
+-- Define: running
+SELECT j.id,
+       j.retry_count::integer,
+       j.state::text,
+       j.created_on,
+       j.started_on,
+       a.host,
+       a.pid,
+       j.started_on,
+       j.name::text,
+       NULL::text,
+       @incarnation_columns@
+  FROM @table@ AS j
+  LEFT JOIN @home@.@records@ AS a
+         ON a.job_id = j.id AND a.started_on = j.started_on AND a.queue = j.name
+  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE @is_active@
+   AND NOT EXISTS (SELECT FROM @home@.@records@ AS twin
+                    WHERE twin.job_id = j.id AND twin.queue < j.name
+                      AND (SELECT state = 'active' FROM @table@
+                            WHERE name = twin.queue AND id = j.id))
+
+-- Section: install
+-- Include: relocate
 
 -- Include: names
 
 -- The worker of each attempt. pg-boss's job table has no column for it.
-CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_attempts (
   job_id      uuid,
   started_on  timestamptz,
   queue       text,
@@ -60,34 +114,25 @@ CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
   incarnation text COLLATE "C",
   PRIMARY KEY (job_id, started_on, queue)
 );
-
--- Include: ownership
-
-CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
-SELECT a.ctid AS location
-  FROM @schema@.@prefix@_attempts AS a
- WHERE NOT EXISTS (SELECT FROM @table@ AS j
-                    WHERE j.id = a.job_id AND j.started_on = a.started_on
-                      AND j.state = 'active' AND j.started_on > 'epoch');
-
--- Include: attempts
+ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS taken_at timestamptz;
 
 -- The process behind an application_name. From 12.36, pg-boss names its pool after the ID of its
 -- row in the table instance. Any other name must be HOST:PID, and must agree with that table.
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_find_worker(
+CREATE OR REPLACE FUNCTION @home@.@prefix@_find_worker(
   client_name text, OUT host text, OUT pid integer)
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' AS $$
 DECLARE
   own_name constant text := split_part(client_name, ' - ', 1);
   registered record;
 BEGIN
-  SELECT w.host, w.pid INTO host, pid FROM @schema@.@prefix@_parse_name(client_name) AS w;
+  SELECT w.host, w.pid INTO host, pid FROM @home@.@prefix@_parse_name(client_name) AS w;
   PERFORM FROM pg_class
     WHERE oid = to_regclass('@schema@.instance') AND pg_get_userbyid(relowner) = current_user;
   IF NOT FOUND THEN
     RETURN;
   END IF;
-  SELECT min(i.host) AS host, min(i.pid) AS pid, count(DISTINCT (i.host, i.pid)) AS processes
+  SELECT min(i.host)::text AS host, min(i.pid)::integer AS pid,
+         count(DISTINCT (i.host, i.pid)) AS processes
     INTO registered
     FROM @schema@.instance AS i
    WHERE split_part(i.application_name, ' - ', 1) = own_name;
@@ -102,79 +147,25 @@ EXCEPTION WHEN undefined_column THEN
   NULL;  -- Fetches must survive a migration of that table.
 END $$;
 
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  -- {application_name, host, pid, incarnation}, cached in the session until the name changes
-  worker text[] := nullif(current_setting('@cache@', true), '');
-BEGIN
-  IF worker[1] IS DISTINCT FROM current_setting('application_name') THEN
-    SELECT ARRAY[current_setting('application_name'), host, pid::text,
-                 @schema@.@prefix@_incarnation()]
-      INTO worker
-      FROM @schema@.@prefix@_find_worker(@schema@.@prefix@_client_name());
-    PERFORM set_config('@cache@', worker::text, false);
-  END IF;
-  INSERT INTO @schema@.@prefix@_attempts
-  VALUES (NEW.id, NEW.started_on, NEW.name, worker[2], worker[3]::integer, worker[4])
-      ON CONFLICT (job_id, started_on, queue) DO UPDATE
-     SET host = excluded.host, pid = excluded.pid, incarnation = excluded.incarnation;
-  IF random() < 1.0 / 128 THEN
-    PERFORM @schema@.@prefix@_prune();
-  END IF;
-  RETURN NULL;
-END $$;
-
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER UPDATE OF started_on ON @table@
-  FOR EACH ROW WHEN (OLD.state <> 'active' AND NEW.started_on IS NOT NULL)
-  EXECUTE FUNCTION @schema@.@prefix@_taken();
-
--- Include: truncate
+-- Include: record
 
 -- Revision 1 kept the worker's name in the job's output.
-INSERT INTO @schema@.@prefix@_attempts
+INSERT INTO @home@.@prefix@_attempts
 SELECT j.id, j.started_on, j.name, w.host, w.pid
   FROM (SELECT output ->> 'worker' AS client_name, array_agg(id) AS ids,
                array_agg(started_on) AS starts, array_agg(name) AS names
-          FROM @table@
-         WHERE state = 'active' AND started_on > 'epoch'
+          FROM @table@ AS j
+         WHERE @is_active@
            AND to_regprocedure('@schema@.ql3_taken()') IS NOT NULL
          GROUP BY 1) AS active,
-       @schema@.@prefix@_find_worker(active.client_name) AS w,
+       @home@.@prefix@_find_worker(active.client_name) AS w,
        unnest(active.ids, active.starts, active.names) AS j (id, started_on, name)
     ON CONFLICT DO NOTHING;
-DROP FUNCTION IF EXISTS @schema@.ql3_taken();
-DROP INDEX IF EXISTS @schema@.ql3_active;
 
--- Running jobs. An application can use one ID in several queues, but a source must not list an ID
--- twice, so such jobs are listed one after another.
-CREATE OR REPLACE VIEW @source@ AS
-SELECT j.id,
-       j.retry_count AS run_id,
-       j.state AS status,
-       j.created_on AS created_at,
-       j.started_on AS lost_at,
-       a.host,
-       a.pid,
-       j.started_on AS started_at,
-       j.name AS queue,
-       NULL::text AS worker_name,
-       a.incarnation,
-       i.incarnation_state,
-       i.incarnation_status
-  FROM @table@ AS j
-  LEFT JOIN @schema@.@prefix@_attempts AS a
-         ON a.job_id = j.id AND a.started_on = j.started_on AND a.queue = j.name
-  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE j.state = 'active' AND j.started_on > 'epoch'
-   AND NOT EXISTS (SELECT FROM @schema@.@prefix@_attempts AS twin
-                    WHERE twin.job_id = j.id AND twin.queue < j.name
-                      AND (SELECT state = 'active' FROM @table@
-                            WHERE name = twin.queue AND id = j.id));
+-- Include: source
 
 -- Copies a failed job to its dead letter queue, with the columns that the installed release sets.
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_dead_letter(job jsonb, schema_version integer)
+CREATE OR REPLACE FUNCTION @home@.@prefix@_dead_letter(job jsonb, schema_version integer)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   queue jsonb;
@@ -246,18 +237,19 @@ DECLARE
   backoff double precision;
   retry_at timestamptz := now();
 BEGIN
-  SELECT id, name, retry_count, retry_limit, retry_backoff, retry_delay, retry_delay_max,
-         heartbeat_on, keep_until, start_after
+  SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean,
+         retry_delay::integer, retry_delay_max::integer, heartbeat_on::timestamptz,
+         keep_until::timestamptz, start_after::timestamptz
     INTO job
-    FROM @table@
-   WHERE id = judged_id::uuid AND state = 'active' AND started_on > 'epoch'
+    FROM @table@ AS j
+   WHERE id = judged_id::uuid AND @is_active@
      AND retry_count = judged_run::integer AND started_on = judged_lost_at
    ORDER BY name LIMIT 1
      FOR UPDATE;
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @schema@.@prefix@_count_death(judged_id || '/' || job.name,
+  death := @home@.@prefix@_count_death(judged_id || '/' || job.name,
                                          job.retry_count >= job.retry_limit);
 
   IF death.deaths > 1 AND job.retry_backoff THEN
@@ -300,17 +292,10 @@ BEGIN
      SET state = 'failed', output = reason, completed_on = now()
    WHERE name = job.name AND id = job.id
   RETURNING to_jsonb(j.*) INTO failed_job;
-  PERFORM @schema@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
+  PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
   RETURN true;
 END $$;
 
--- Section: remove
--- Include: remove
+-- Include: aliases
 
-DROP FUNCTION IF EXISTS
-  @schema@.@prefix@_find_worker(text),
-  @schema@.@prefix@_dead_letter(jsonb, integer);
-
--- Revision 1
-DROP FUNCTION IF EXISTS @schema@.ql3_taken();
-DROP INDEX IF EXISTS @schema@.ql3_active;
+-- Include: close

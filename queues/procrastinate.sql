@@ -1,15 +1,17 @@
 -- Preset for Procrastinate (https://procrastinate.readthedocs.io).
 -- Print its SQL with: ql3 attach --preset procrastinate --dry-run
 --
--- Revision: 2
+-- Revision: 3
 -- Releases: Procrastinate 3.4 and later
 -- Schema: public
 -- Table: procrastinate_jobs
--- Columns: procrastinate_jobs status attempts task_name
+-- Columns: procrastinate_jobs id:integer status attempts:integer worker_id:integer task_name
 -- Records: ql3_procrastinate_attempts
 -- View: ql3_procrastinate
 -- Transition: ql3_procrastinate_put_back
 -- Max-deaths: 5
+-- Retired: ql3_procrastinate_doing ql3_procrastinate_finished
+-- Retired: ql3_procrastinate_attempts_taken_at
 
 -- Section: notes
 -- Worker identity: start each worker with "ql3 run -- COMMAND", or name its connections HOST:PID:
@@ -33,127 +35,136 @@ BEGIN
   END IF;
 END $$;
 
--- Section: install
--- Include: incarnation
+-- Define: taken
+NEW.status OPERATOR(pg_catalog.=) 'doing' AND OLD.status OPERATOR(pg_catalog.<>) 'doing'
 
--- Include: deaths
+-- Define: host_and_pid
+(
+        SELECT ARRAY[host, pid::text]
+          FROM @home@.@prefix@_parse_name(@home@.@prefix@_client_name()))
+
+-- Define: record
+INSERT INTO @home@.@records@
+      SELECT NEW.id, pg_catalog.statement_timestamp(), worker[3], worker[4]::integer, worker[2],
+             NEW.attempts, NEW.worker_id
+       WHERE @reparse@
+          ON CONFLICT (job_id) DO UPDATE
+         SET taken_at = excluded.taken_at, host = excluded.host, pid = excluded.pid,
+             incarnation = excluded.incarnation, attempts = excluded.attempts,
+             worker_id = excluded.worker_id
+
+-- Whether the record a is of the job's present attempt. If a later attempt could not be recorded,
+-- it must not inherit the dead worker. Procrastinate clears worker_id when it prunes that worker.
+-- Define: is_current
+a.attempts = j.attempts AND (j.worker_id IS NULL OR j.worker_id = a.worker_id)
+
+-- Define: listed_at
+coalesce(a.taken_at, @attached_at@)
+
+-- Define: finished
+NOT EXISTS (SELECT FROM @table@ AS j WHERE j.id = a.job_id AND j.status = 'doing')
+
+-- Define: other_damage
+(SELECT format('the queue has no function %s', wanted)
+         FROM unnest('{procrastinate_retry_job_v2, procrastinate_finish_job_v1}'::name[]) AS wanted
+        WHERE NOT EXISTS (SELECT FROM pg_proc AS p JOIN pg_namespace AS n ON n.oid = pronamespace
+                           WHERE proname = wanted AND nspname = @schema_name@)
+        LIMIT 1)
+
+-- Define: source_columns
+id bigint, run_id integer, status text, created_at timestamptz, lost_at timestamptz,
+  task_name varchar, started_at timestamptz, host text, pid integer, worker_name text
+
+-- Starts from the jobs, so that one without a record is listed too.
+-- Define: running
+SELECT j.id::bigint,
+       j.attempts::integer,
+       j.status::text,
+       @listed_at@,
+       @listed_at@,
+       j.task_name::varchar,
+       @listed_at@,
+       a.host,
+       a.pid,
+       a.host || ':' || a.pid::text,
+       @incarnation_columns@
+  FROM @table@ AS j
+  LEFT JOIN @home@.@records@ AS a ON a.job_id = j.id AND (@is_current@) IS TRUE
+  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.status = 'doing'
+
+-- Section: install
+-- Include: relocate
 
 -- Include: names
 
+-- Include: attach-time
+
 -- The start and the worker of each attempt. Procrastinate's job table has neither.
-CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_attempts (
   job_id      bigint PRIMARY KEY,
   taken_at    timestamptz NOT NULL,
   host        text,
   pid         integer,
   incarnation text COLLATE "C"
 );
+ALTER TABLE @home@.@records@
+  ADD COLUMN IF NOT EXISTS attempts integer,
+  ADD COLUMN IF NOT EXISTS worker_id bigint;
 
--- Include: ownership
-
-CREATE INDEX IF NOT EXISTS @prefix@_attempts_taken_at
-  ON @schema@.@prefix@_attempts (taken_at, job_id);
-
-CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
-SELECT a.ctid AS location
-  FROM @schema@.@prefix@_attempts AS a
- WHERE NOT EXISTS (SELECT FROM @table@ AS j WHERE j.id = a.job_id AND j.status = 'doing');
-
--- Include: attempts
-
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  -- {application_name, host, pid, incarnation}, cached in the session until the name changes
-  worker text[] := nullif(current_setting('@cache@', true), '');
-BEGIN
-  -- Tested here because PostgreSQL compiles a trigger's condition for every statement.
-  IF OLD.status = 'doing' THEN
-    RETURN NULL;
-  END IF;
-  IF worker[1] IS DISTINCT FROM current_setting('application_name') THEN
-    SELECT ARRAY[current_setting('application_name'), host, pid::text,
-                 @schema@.@prefix@_incarnation()]
-      INTO worker
-      FROM @schema@.@prefix@_parse_name(@schema@.@prefix@_client_name());
-    PERFORM set_config('@cache@', worker::text, false);
-  END IF;
-  INSERT INTO @schema@.@prefix@_attempts
-  VALUES (NEW.id, now(), worker[2], worker[3]::integer, worker[4])
-      ON CONFLICT (job_id) DO UPDATE
-     SET taken_at = excluded.taken_at, host = excluded.host, pid = excluded.pid,
-         incarnation = excluded.incarnation;
-  IF random() < 1.0 / 128 THEN
-    PERFORM @schema@.@prefix@_prune();
-  END IF;
-  RETURN NULL;
-END $$;
-
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER UPDATE OF status ON @table@
-  FOR EACH ROW WHEN (NEW.status = 'doing')
-  EXECUTE FUNCTION @schema@.@prefix@_taken();
-
--- Include: truncate
-
--- Running jobs. The CASE hides the status from the planner: statistics that show few running jobs
--- would make it rescan all of them for each record.
-CREATE OR REPLACE VIEW @source@ AS
-SELECT j.id,
-       j.attempts AS run_id,
-       j.status,
-       a.taken_at AS created_at,
-       a.taken_at AS lost_at,
-       j.task_name,
-       a.taken_at AS started_at,
-       a.host,
-       a.pid,
-       a.host || ':' || a.pid::text AS worker_name,
-       a.incarnation,
-       i.incarnation_state,
-       i.incarnation_status
-  FROM @schema@.@prefix@_attempts AS a
-  JOIN @table@ AS j ON j.id = a.job_id
-  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE CASE WHEN j.status = 'doing' THEN true ELSE false END;
-
--- Take over the records of revision 1. Other jobs that are already running have no known worker.
 DO $$
+DECLARE
+  trigger_state constant text := current_setting('ql3_preset.trigger_state');
 BEGIN
-  IF (SELECT pg_get_userbyid(relowner) = current_user
-        FROM pg_class WHERE oid = to_regclass('@schema@.@prefix@_doing')) THEN
-    INSERT INTO @schema@.@prefix@_attempts
-    SELECT d.id, d.taken_at, w.host, w.pid
-      FROM @schema@.@prefix@_doing AS d, @schema@.@prefix@_parse_name(d.worker) AS w;
-    DROP TABLE @schema@.@prefix@_doing;
+  -- Without the trigger, the table may have been restored from a backup, with its sequences.
+  IF trigger_state = '' THEN
+    DELETE FROM @home@.@records@;
   END IF;
+  -- Take over the records of revisions 1 and 2, which are current while their trigger fires.
+  IF (SELECT pg_get_userbyid(relowner) = current_user
+        FROM pg_class WHERE oid = to_regclass('@schema@.ql3_procrastinate_doing')) THEN
+    INSERT INTO @home@.@records@
+    SELECT d.id, d.taken_at, w.host, w.pid
+      FROM @schema@.ql3_procrastinate_doing AS d, @home@.@prefix@_parse_name(d.worker) AS w;
+  END IF;
+  IF trigger_state IN ('O', 'A') THEN
+    UPDATE @home@.@records@ AS a SET attempts = j.attempts, worker_id = j.worker_id
+      FROM @table@ AS j
+     WHERE j.id = a.job_id AND j.status = 'doing' AND a.attempts IS NULL;
+  END IF;
+  DELETE FROM @home@.@records@ WHERE attempts IS NULL;
 END $$;
 
-INSERT INTO @schema@.@prefix@_attempts
-SELECT id, now() FROM @table@ WHERE status = 'doing'
-    ON CONFLICT DO NOTHING;
+-- Include: record
+
+-- Include: source
 
 -- Retries or fails the job through Procrastinate's own functions, which honor an abort request and
 -- log the events. The delay is 10 seconds after the second death, and doubles up to an hour.
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
 DECLARE
+  queue_name constant text := 'default';  -- for a table without this column
   job record;
   death record;
   must_fail boolean;
   retry_at timestamptz := now();
   wake_up text;
 BEGIN
-  SELECT * INTO job
+  SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND status = 'doing' AND attempts = judged_run::integer
      FOR UPDATE;
-  IF NOT FOUND OR NOT EXISTS (SELECT FROM @schema@.@prefix@_attempts
-                               WHERE job_id = job.id AND taken_at = judged_lost_at) THEN
+  IF NOT FOUND OR judged_lost_at IS DISTINCT FROM coalesce(
+       (SELECT a.taken_at FROM @home@.@records@ AS a,
+                               (SELECT job.attempts, job.worker_id) AS j
+         WHERE a.job_id = job.id AND @is_current@),
+       @attached_at@) THEN
     RETURN false;
   END IF;
-  death := @schema@.@prefix@_count_death(judged_id, false);
+  death := @home@.@prefix@_count_death(judged_id, false);
   must_fail := death.failed;
   IF death.deaths > 1 THEN
     retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second';
@@ -163,7 +174,7 @@ BEGIN
   wake_up := jsonb_build_object('type', 'job_inserted', 'job_id', job.id);
   PERFORM pg_notify(channel, wake_up)
      FROM unnest(ARRAY['procrastinate_any_queue_v1',
-                       'procrastinate_queue_v1#' || (to_jsonb(job) ->> 'queue_name')]) AS channel
+                       'procrastinate_queue_v1#' || job.queue_name]) AS channel
     WHERE octet_length(channel) < 64;
 
   -- Procrastinate's functions and triggers use unqualified names. Other roles may be able to
@@ -185,7 +196,6 @@ BEGIN
   RETURN true;
 END $$;
 
--- Section: remove
--- Include: remove
+-- Include: aliases
 
-DROP TABLE IF EXISTS @schema@.@prefix@_doing;  -- revision 1
+-- Include: close

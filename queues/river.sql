@@ -1,99 +1,96 @@
 -- Preset for River (https://riverqueue.com). Print its SQL with: ql3 attach --preset river --dry-run
 --
--- Revision: 2
+-- Revision: 3
 -- Releases: River 0.5 and later
 -- Schema: public
 -- Table: river_job
--- Columns: river_job state attempt max_attempts attempted_at attempted_by scheduled_at
--- Columns: river_job finalized_at errors metadata
+-- Columns: river_job id:integer state attempt:integer max_attempts:integer kind errors:jsonb[]
+-- Columns: river_job attempted_at:timestamptz attempted_by:text[] metadata:jsonb
+-- Columns: river_job created_at scheduled_at finalized_at
 -- Records: ql3_river_attempts
 -- View: ql3_river
 -- Transition: ql3_river_put_back
--- Index: ql3_river_running (attempted_at, id) WHERE state OPERATOR(pg_catalog.=) 'running'
+-- Index: ql3_river_started (state, attempted_at, id)
+-- Index: WHERE attempted_at IS NOT NULL AND finalized_at IS NULL
+-- Retired: ql3_river_running ql3_river_finished
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run -- COMMAND", or name its client HOST:PID.
+-- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or name its client
+-- HOST:PID. Omit --no-freeze only if the process serves no requests: a database outage freezes it.
 -- In Kubernetes, River's default client ID is enough.
 --   host, _ := os.Hostname()
 --   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
+-- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
+-- such process, and requeue a live job. Use that form for nothing else.
 -- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Raise it and
 -- JobTimeout above your longest job.
 -- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
 -- after its first death, and with River's default backoff after that.
 
--- Section: install
--- Include: incarnation
+-- Define: when
+WHEN (current_setting('application_name') LIKE 'ql3:%')
 
--- Include: deaths
+-- Define: taken
+NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
+        AND NEW.attempted_at IS NOT NULL
+
+-- Define: record
+INSERT INTO @home@.@records@
+      SELECT NEW.id, NEW.attempted_at, worker[2], pg_catalog.statement_timestamp()
+       WHERE @reparse@
+          ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL
+
+-- Define: finished
+NOT EXISTS (SELECT FROM @table@ AS j
+             WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
+               AND j.state = 'running' AND j.finalized_at IS NULL)
+
+-- Define: source_columns
+id bigint, run_id smallint, status text, created_at timestamptz, lost_at timestamptz,
+  started_at timestamptz, job_kind text, host text, pid integer, worker_name text
+
+-- Built-in probes parse worker_name; host and pid are for custom probes.
+-- River's default client ID is the host, cut to 60 bytes, and a timestamp.
+-- Define: running
+SELECT j.id::bigint,
+       j.attempt::smallint,
+       j.state::text,
+       j.created_at,
+       j.attempted_at,
+       j.attempted_at,
+       j.kind::text,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 1)
+            WHEN strpos(w.name, '_') BETWEEN 2 AND 60
+             AND substr(w.name, strpos(w.name, '_')) LIKE '!_2___!___!___T%' ESCAPE '!'
+            THEN split_part(w.name, '_', 1)
+       END,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
+       w.name,
+       @incarnation_columns@
+  FROM @table@ AS j
+ CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]::text) AS w (name)
+ CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
+                        AND translate(split_part(w.name, ':', 2), '0123456789', '') = ''
+                        AND w.name NOT LIKE '%:%:%') AS p (has_pid)
+  LEFT JOIN @home@.@records@ AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
+  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.state = 'running' AND j.attempted_at IS NOT NULL AND j.finalized_at IS NULL
+
+-- Section: install
+-- Include: relocate
 
 -- The "ql3 run" incarnation of each attempt. Unwrapped workers write nothing here.
-CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+CREATE TABLE IF NOT EXISTS @home@.@records@ (
   job_id       bigint,
   attempted_at timestamptz,
   incarnation  text COLLATE "C",
   PRIMARY KEY (job_id, attempted_at)
 );
+ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS taken_at timestamptz;
 
--- Include: ownership
+-- Include: record
 
-CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
-SELECT a.ctid AS location
-  FROM @schema@.@prefix@_attempts AS a
- WHERE NOT EXISTS (SELECT FROM @table@ AS j
-                    WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
-                      AND j.state = 'running');
-
--- Include: attempts
-
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  INSERT INTO @schema@.@prefix@_attempts
-  VALUES (NEW.id, NEW.attempted_at, @schema@.@prefix@_incarnation())
-      ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL;
-  IF random() < 1.0 / 128 THEN
-    PERFORM @schema@.@prefix@_prune();
-  END IF;
-  RETURN NULL;
-END $$;
-
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER UPDATE OF attempted_at ON @table@
-  FOR EACH ROW
-  WHEN (current_setting('application_name') LIKE 'ql3:%'
-        AND NEW.state = 'running' AND OLD.state <> 'running' AND NEW.attempted_at IS NOT NULL)
-  EXECUTE FUNCTION @schema@.@prefix@_taken();
-
--- Include: truncate
-
--- Running jobs. Built-in probes parse worker_name; host and pid are for custom probes.
--- River's default client ID is the host, cut to 60 bytes, and a timestamp.
-CREATE OR REPLACE VIEW @source@ AS
-SELECT j.id,
-       j.attempt AS run_id,
-       j.state AS status,
-       j.created_at,
-       j.attempted_at AS lost_at,
-       j.attempted_at AS started_at,
-       j.kind AS job_kind,
-       CASE WHEN p.has_pid THEN split_part(w.name, ':', 1)
-            WHEN strpos(w.name, '_') BETWEEN 2 AND 60
-             AND substr(w.name, strpos(w.name, '_')) LIKE '!_2___!___!___T%' ESCAPE '!'
-            THEN split_part(w.name, '_', 1)
-       END AS host,
-       CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END AS pid,
-       w.name AS worker_name,
-       a.incarnation,
-       i.incarnation_state,
-       i.incarnation_status
-  FROM @table@ AS j
- CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]) AS w (name)
- CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
-                        AND translate(split_part(w.name, ':', 2), '0123456789', '') = ''
-                        AND w.name NOT LIKE '%:%:%') AS p (has_pid)
-  LEFT JOIN @schema@.@prefix@_attempts AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
-  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE j.state = 'running' AND j.attempted_at IS NOT NULL;
+-- Include: source
 
 -- Cancels, discards or retries the job as River's JobRescuer does.
 CREATE OR REPLACE FUNCTION @transition@(
@@ -104,9 +101,10 @@ DECLARE
   queue constant text := 'default';  -- for a table without this column
   channel constant text := (parse_ident('@schema@.river_job'))[1] || '.river_insert';
   job record;
-  death @schema@.@prefix@_deaths;
+  death @home@.@prefix@_deaths;
 BEGIN
-  SELECT id, queue, state, attempt, max_attempts, scheduled_at, finalized_at, errors, metadata
+  SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
+         scheduled_at::timestamptz, finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
     INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND state = 'running'
@@ -115,7 +113,7 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @schema@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts);
+  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts);
 
   job.errors := array_append(job.errors, jsonb_build_object(
     'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
@@ -146,7 +144,10 @@ BEGIN
   END IF;
 
   UPDATE @table@
-     SET state = job.state,
+     SET state = CASE job.state WHEN 'cancelled' THEN 'cancelled' WHEN 'discarded' THEN 'discarded'
+                                WHEN 'available' THEN 'available' WHEN 'retryable' THEN 'retryable'
+                                ELSE state  -- gives the labels the column's type
+                 END,
          scheduled_at = job.scheduled_at,
          finalized_at = job.finalized_at,
          errors = job.errors,
@@ -155,5 +156,6 @@ BEGIN
   RETURN true;
 END $$;
 
--- Section: remove
--- Include: remove
+-- Include: aliases
+
+-- Include: close

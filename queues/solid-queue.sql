@@ -1,17 +1,24 @@
 -- Preset for Solid Queue (https://github.com/rails/solid_queue).
 -- Print its SQL with: ql3 attach --preset solid-queue --dry-run
 --
--- Revision: 2
+-- Revision: 3
 -- Releases: Solid Queue 1.0 and later
 -- Schema: public
 -- Table: solid_queue_claimed_executions
--- Columns: solid_queue_claimed_executions job_id process_id created_at
--- Columns: solid_queue_processes hostname pid
+-- Columns: solid_queue_claimed_executions id:integer job_id:integer process_id created_at
+-- Columns: solid_queue_jobs id queue_name priority concurrency_key
+-- Columns: solid_queue_processes id hostname:text pid:integer
 -- Columns: solid_queue_ready_executions job_id queue_name priority created_at
+-- Columns: solid_queue_scheduled_executions job_id queue_name priority scheduled_at created_at
+-- Columns: solid_queue_failed_executions job_id error:text created_at
+-- Columns: solid_queue_semaphores key value expires_at
+-- Columns: solid_queue_blocked_executions concurrency_key expires_at
 -- Records: ql3_solid_queue_attempts
 -- View: ql3_solid_queue
 -- Transition: ql3_solid_queue_put_back
 -- Max-deaths: 5
+-- Retired: ql3_solid_queue_claimed ql3_solid_queue_finished
+-- Retired: ql3_solid_queue_attempts_listed_at
 
 -- Section: notes
 -- Worker identity: Solid Queue records the host and PID itself. To recover the jobs of a container
@@ -25,82 +32,86 @@
 -- Rails: a schema.rb dumped from this database lists the ql3 extension, which only a superuser can
 -- create. Dump the schema from a database without ql3, or delete the ql3 entries.
 
--- Section: install
--- Include: incarnation
+-- Define: event
+INSERT
 
--- Include: deaths
+-- Define: taken
+NEW.id IS NOT NULL
+
+-- Define: record
+INSERT INTO @home@.@records@
+      SELECT NEW.id, pg_catalog.statement_timestamp(), pg_catalog.statement_timestamp(), worker[2],
+             pg_catalog.date_part('epoch', NEW.created_at)
+       WHERE @reparse@
+          ON CONFLICT (claim_id) DO UPDATE
+         SET listed_at = excluded.listed_at, taken_at = excluded.taken_at,
+             incarnation = excluded.incarnation, claimed_at = excluded.claimed_at
+
+-- Whether the record a is of the claim c. IDs are reused after a restore.
+-- Define: is_current
+a.claim_id = c.id AND (a.claimed_at = date_part('epoch', c.created_at)) IS TRUE
+
+-- Define: listed_at
+coalesce(a.listed_at, @attached_at@)
+
+-- Define: finished
+NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)
+
+-- Define: source_columns
+id bigint, run_id bigint, status text, created_at timestamptz, lost_at timestamptz,
+  host varchar, pid integer, started_at timestamptz, worker_name text
+
+-- A claim without a record gets no worker, because a PID proves nothing without the time of the
+-- claim. For a claim that is older than the attach, started_at is the time of the attach. That is
+-- safe: a worker that is alive now was alive then.
+-- Define: running
+SELECT c.job_id::bigint,
+       c.id::bigint,
+       'claimed'::text,
+       @listed_at@,
+       @listed_at@,
+       CASE WHEN a.claim_id IS NOT NULL THEN p.hostname::varchar END,
+       CASE WHEN a.claim_id IS NOT NULL THEN p.pid::integer END,
+       @listed_at@,
+       NULL::text,
+       @incarnation_columns@
+  FROM @table@ AS c
+  LEFT JOIN @home@.@records@ AS a ON @is_current@
+  LEFT JOIN @schema@.solid_queue_processes AS p ON p.id = c.process_id
+  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+
+-- Section: install
+-- Include: relocate
+
+-- Include: attach-time
 
 -- Each claim's "ql3 run" incarnation, and its time by the database's clock. Solid Queue's own
 -- timestamps are in local time if the application sets default_timezone = :local.
-CREATE TABLE IF NOT EXISTS @schema@.@prefix@_attempts (
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_attempts (
   claim_id    bigint PRIMARY KEY,
   listed_at   timestamptz NOT NULL,
   taken_at    timestamptz,  -- NULL for a claim that is older than the trigger
   incarnation text COLLATE "C"
 );
+ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS claimed_at double precision;
 
--- Include: ownership
-
-CREATE INDEX IF NOT EXISTS @prefix@_attempts_listed_at ON @schema@.@prefix@_attempts (listed_at);
-
-CREATE OR REPLACE VIEW @schema@.@prefix@_finished AS
-SELECT a.ctid AS location
-  FROM @schema@.@prefix@_attempts AS a
- WHERE NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id);
-
--- Include: attempts
-
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_taken() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  INSERT INTO @schema@.@prefix@_attempts
-  VALUES (NEW.id, now(), now(),
-          CASE WHEN current_setting('application_name') LIKE 'ql3:%'
-               THEN @schema@.@prefix@_incarnation() END)
-      ON CONFLICT (claim_id) DO UPDATE
-     SET listed_at = excluded.listed_at, taken_at = excluded.taken_at,
-         incarnation = excluded.incarnation;
-  IF random() < 1.0 / 128 THEN
-    PERFORM @schema@.@prefix@_prune();
-  END IF;
-  RETURN NULL;
-END $$;
-
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER INSERT OR UPDATE OF id ON @table@
-  FOR EACH ROW EXECUTE FUNCTION @schema@.@prefix@_taken();
-
--- Include: truncate
-
-INSERT INTO @schema@.@prefix@_attempts
-SELECT id, now() FROM @table@
+-- The records of revision 2 are current while its trigger fires.
+UPDATE @home@.@records@ AS a SET claimed_at = date_part('epoch', c.created_at)
+  FROM @table@ AS c
+ WHERE c.id = a.claim_id AND a.claimed_at IS NULL
+   AND current_setting('ql3_preset.trigger_state') IN ('O', 'A');
+DELETE FROM @home@.@records@ AS a WHERE NOT EXISTS (SELECT FROM @table@ AS c WHERE @is_current@);
+INSERT INTO @home@.@records@ (claim_id, listed_at, claimed_at)
+SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timestamp() AS clock (now)
     ON CONFLICT DO NOTHING;
 
--- Running jobs. For a claim that is older than the trigger, started_at is the time of the attach.
--- That is safe: a worker that is alive now was alive then.
-CREATE OR REPLACE VIEW @source@ AS
-SELECT c.job_id AS id,
-       c.id AS run_id,
-       'claimed'::text AS status,
-       a.listed_at AS created_at,
-       a.listed_at AS lost_at,
-       p.hostname AS host,
-       p.pid,
-       a.listed_at AS started_at,
-       NULL::text AS worker_name,
-       a.incarnation,
-       i.incarnation_state,
-       i.incarnation_status
-  FROM @schema@.@prefix@_attempts AS a
-  JOIN @table@ AS c ON c.id = a.claim_id
-  LEFT JOIN @schema@.solid_queue_processes AS p ON p.id = c.process_id
-  LEFT JOIN @schema@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation;
+-- Include: record
 
-DROP INDEX IF EXISTS @schema@.ql3_solid_queue_claimed;  -- revision 1
+-- Include: source
 
 -- Passes a concurrency slot to the next blocked job, or frees it. The limit is in Ruby, so only a
 -- semaphore at zero is known to be below it.
-CREATE OR REPLACE FUNCTION @schema@.@prefix@_release_slot(slot_key text, app_now timestamp)
+CREATE OR REPLACE FUNCTION @home@.@prefix@_release_slot(slot_key text, app_now timestamp)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   blocked record;
@@ -114,7 +125,9 @@ BEGIN
                 WHERE concurrency_key = slot_key
                 ORDER BY priority, job_id
                 LIMIT 1 FOR UPDATE SKIP LOCKED)
-  RETURNING * INTO blocked;
+  RETURNING job_id::bigint, queue_name::text, priority::integer, expires_at::timestamp,
+            created_at::timestamp
+    INTO blocked;
   IF FOUND THEN
     INSERT INTO @schema@.solid_queue_ready_executions (job_id, queue_name, priority, created_at)
     VALUES (blocked.job_id, blocked.queue_name, blocked.priority, app_now);
@@ -138,15 +151,18 @@ DECLARE
   app_now timestamp;
 BEGIN
   DELETE FROM @table@ AS c
-   USING @schema@.@prefix@_attempts AS a
    WHERE c.job_id = judged_id::bigint AND c.id = judged_run::bigint
-     AND a.claim_id = c.id AND a.listed_at = judged_lost_at
-  RETURNING c.created_at, a.taken_at INTO claim;
+     AND judged_lost_at = coalesce(
+           (SELECT a.listed_at FROM @home@.@records@ AS a WHERE @is_current@), @attached_at@)
+  RETURNING c.created_at::timestamp,
+            (SELECT a.taken_at FROM @home@.@records@ AS a WHERE @is_current@) AS taken_at
+    INTO claim;
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  SELECT * INTO STRICT job FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
-  death := @schema@.@prefix@_count_death(judged_id, false);
+  SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
+    FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
+  death := @home@.@prefix@_count_death(judged_id, false);
 
   -- The current time in the application's zone. Zone offsets are multiples of 15 minutes.
   app_now := (now() AT TIME ZONE 'UTC') + interval '15 minutes' * coalesce(
@@ -173,12 +189,10 @@ BEGIN
             app_now)
         ON CONFLICT DO NOTHING;
   END IF;
-  PERFORM @schema@.@prefix@_release_slot(job.concurrency_key::text, app_now);
+  PERFORM @home@.@prefix@_release_slot(job.concurrency_key, app_now);
   RETURN true;
 END $$;
 
--- Section: remove
--- Include: remove
+-- Include: aliases
 
-DROP FUNCTION IF EXISTS @schema@.@prefix@_release_slot(text, timestamp);
-DROP INDEX IF EXISTS @schema@.ql3_solid_queue_claimed;  -- revision 1
+-- Include: close

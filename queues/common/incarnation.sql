@@ -26,7 +26,6 @@ CREATE TABLE IF NOT EXISTS @schema@.@prefix@_incarnations (
 DO $ql3$
 DECLARE
   incarnations record;
-  grantee text;
 BEGIN
   SELECT c.* INTO STRICT incarnations
     FROM pg_catalog.pg_class AS c
@@ -34,16 +33,6 @@ BEGIN
   IF pg_catalog.pg_get_userbyid(incarnations.relowner) <> current_user THEN
     RAISE 'table % belongs to another role', incarnations.oid::regclass;
   END IF;
-
-  -- Default privileges must not let one role write another's rows.
-  FOR grantee IN
-    SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
-      FROM pg_catalog.aclexplode(incarnations.relacl) AS a
-     WHERE a.grantee <> incarnations.relowner
-  LOOP
-    EXECUTE pg_catalog.format('REVOKE INSERT, UPDATE, DELETE, TRUNCATE, TRIGGER ON %s FROM %s',
-                              incarnations.oid::regclass, grantee);
-  END LOOP;
 END $ql3$;
 
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
@@ -75,8 +64,30 @@ SELECT id AS incarnation,
             WHEN ended_at IS NULL AND renewed_at + lease >= statement_timestamp() THEN 'running'
             ELSE 'lapsed'
        END AS incarnation_state,
-       wait_status AS incarnation_status
+       wait_status AS incarnation_status,
+       ended_at AS incarnation_ended_at
   FROM @schema@.@prefix@_incarnations;
+
+-- Default privileges open neither, and no grant lets one role write another's rows.
+DO $ql3$
+DECLARE
+  statement text;
+BEGIN
+  FOR statement IN
+    SELECT pg_catalog.format('REVOKE %s ON %s FROM %s CASCADE', a.privilege_type, c.oid::regclass,
+                             coalesce(nullif(a.grantee, 0::oid)::regrole::text, 'PUBLIC'))
+      FROM pg_catalog.pg_class AS c, pg_catalog.aclexplode(c.relacl) AS a
+     WHERE c.reltype IN (pg_catalog.pg_typeof(NULL::@schema@.@prefix@_incarnations)::oid,
+                         pg_catalog.pg_typeof(NULL::@schema@.@prefix@_incarnation_states)::oid)
+       AND a.grantee <> c.relowner
+       AND (a.privilege_type <> 'SELECT' OR EXISTS (
+              SELECT FROM pg_catalog.pg_default_acl AS d, pg_catalog.aclexplode(d.defaclacl) AS given
+               WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0::oid, c.relnamespace)
+                 AND given.grantee = a.grantee AND given.privilege_type = 'SELECT'))
+  LOOP
+    EXECUTE statement;
+  END LOOP;
+END $ql3$;
 
 -- The incarnation of the current connection, or NULL if it has none or a pooler may have left
 -- another client's name on it. A name is reliable if it came in the startup packet, or if it has

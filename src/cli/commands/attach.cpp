@@ -166,6 +166,13 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
          "--no-trust-pooler", [&into] { into.trust_pooler = false; },
          "undo an earlier --trust-pooler")
       ->needs(preset);
+  app.add_option("--objects", into.objects,
+                 "where ql3's tables and functions go (default own-schema, if possible)")
+      ->transform(choice_of({"own-schema", "queue-schema"}))
+      ->needs(preset);
+  app.add_flag("--allow-published", into.allow_published,
+               "create tables although a publication includes them")
+      ->needs(preset);
   app.add_flag("--install-only", into.install_only,
                "create the preset's objects but register no source; needs no extension")
       ->needs(preset);

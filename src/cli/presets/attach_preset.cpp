@@ -1,4 +1,5 @@
 // ql3 attach --preset.
+#include <algorithm>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -6,6 +7,7 @@
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/presets/indexes.hpp"
+#include "cli/presets/placement.hpp"
 #include "cli/presets/registration.hpp"
 #include "client/store_error.hpp"
 
@@ -25,6 +27,8 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   }
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
+  if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
+  if (request.allow_published) settings.allow_published = true;
   if (request.max_deaths) {
     if (settings.fail_on_death) log::warn("--max-deaths has no effect with --on-death fail");
     settings.max_deaths = request.max_deaths;
@@ -36,7 +40,7 @@ void check_other_queues(Connection& connection, const AttachRequest& request, co
     const bool same_preset = other.preset.name == queue.preset.name;
     const bool same_schema = other.schema == queue.schema;
     if (same_preset && same_schema) continue;
-    if (same_preset && other.has_columns && request.schema.empty()) {
+    if (same_preset && other.has_columns && request.schema.empty() && request.kind.empty()) {
       log::warn("using schema \"{}\"; attach the queue in \"{}\" with --schema", queue.schema,
                 other.schema);
     }
@@ -54,7 +58,13 @@ void check_other_queues(Connection& connection, const AttachRequest& request, co
 }
 
 Queue queue_to_attach(Connection& connection, const Preset& preset, const AttachRequest& request) {
-  std::optional<Queue> queue = choose_queue(detect_queues(connection, preset), request.schema);
+  const std::vector<Queue> found = detect_queues(connection, preset);
+  // The kind of an installed queue is enough to choose it.
+  const auto named = std::ranges::find_if(found, [&](const Queue& each) {
+    return each.installed_revision != 0 && each.settings.kind == request.kind;
+  });
+  const bool by_kind = request.schema.empty() && named != found.end();
+  std::optional<Queue> queue = choose_queue(found, by_kind ? named->schema : request.schema);
   if (!queue) {
     const std::string place =
         request.schema.empty() ? "any schema" : fmt::format("schema \"{}\"", request.schema);
@@ -70,12 +80,19 @@ Queue queue_to_attach(Connection& connection, const Preset& preset, const Attach
   }
   apply_request(request, *queue);
   check_other_queues(connection, request, *queue);
+  const std::string reason = request.objects.empty() ? choose_home(connection, *queue) : "";
+  if (!reason.empty()) {
+    log::warn("ql3's tables will be in schema \"{}\", because {}; --objects own-schema moves them",
+              queue->schema, reason);
+  }
   return *queue;
 }
 
 void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as) {
+  const bool checks_publications = queue.owner.empty() || adds_tables(connection, queue);
   fmt::print("-- ql3 preset for {}, revision {}\n--\n{}{}\n", queue.preset.releases,
-             queue.preset.revision, render(queue, queue.preset.notes), check_script(queue, run_as));
+             queue.preset.revision, render(queue, queue.preset.notes),
+             check_script(queue, run_as, checks_publications));
   if (queue.owner.empty() && !queue.preset.index_name.empty()) {
     fmt::print("-- With access to the queue, its CREATE INDEX CONCURRENTLY appears here.\n\n");
   }
@@ -95,7 +112,8 @@ std::string describe_death_policy(const Settings& settings) {
 void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
                           const AttachRequest& request, const Consent& consent) {
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
-      request.max_deaths || request.trust_pooler.has_value() || request.install_only) {
+      request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
+      !request.objects.empty() || request.allow_published) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -124,13 +142,16 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
     apply_request(request, queue);
     fmt::print("{}", render(queue, "-- The queue was not found. Assuming the table @table@.\n"));
   }
-  const RunAs run_as = request.install_only ? RunAs::session : RunAs::extension;
+  // A repair needs no option to say that the queue is supervised without the extension.
+  const bool install_only =
+      request.install_only || (queue.installed_revision != 0 && !has_extension(connection));
+  const RunAs run_as = install_only ? RunAs::session : RunAs::extension;
   if (!consent.yes) print_attach_script(connection, queue, run_as);
   if (consent.dry_run || !agreed(consent, "run this SQL")) return;
 
   install(connection_to(database), queue, run_as, request.lock_wait);
   try {
-    if (!request.install_only) connection.run(register_statement(queue), act_limit);
+    if (!install_only) connection.run(register_statement(queue), act_limit);
   } catch (const StoreError& error) {
     // The kind is another source's, or is not granted. New objects must not keep claiming it.
     if (queue.installed_revision == 0 && !error.retryable()) {
@@ -138,10 +159,10 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
     }
     throw;
   }
-  answer(database, request.install_only ? "installed" : "attached");
+  answer(database, install_only ? "installed" : "attached");
   if (database.json) return;
   fmt::print("\n{}\n{}", describe_death_policy(queue.settings), application_notes(queue));
-  if (request.install_only) return;
+  if (install_only) return;
   fmt::print("\nOther commands refer to this queue as the kind \"{}\".\n", queue.settings.kind);
   fmt::print("Restart the workers, and then run: ql3 supervise\n");
 }

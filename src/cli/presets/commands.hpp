@@ -19,6 +19,8 @@ struct AttachRequest {
   std::optional<int> max_deaths;
   std::string on_death;
   std::optional<bool> trust_pooler;
+  std::string objects;  // own-schema or queue-schema
+  bool allow_published = false;
   bool install_only = false;
   Milliseconds lock_wait = default_lock_wait;
 };
@@ -36,7 +38,7 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
 // Returns false, and does nothing, if the kind is not a preset's.
 bool detach_preset(const DatabaseOptions& database, const DetachRequest& request);
 
-// One check for each installed preset: a warning if this CLI has a newer revision.
+// For each installed preset, a warning if this CLI has a newer revision, and one if it is damaged.
 std::vector<ReadyCheck> check_revisions(Connection& connection);
 
 }  // namespace ql3::cli::presets

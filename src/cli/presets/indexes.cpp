@@ -8,6 +8,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/script.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::presets {
@@ -23,24 +24,32 @@ constexpr const char* leaf_query = R"(
 SELECT n.nspname, t.relname, wanted.name, i.indisvalid
   FROM pg_catalog.pg_class AS t
   JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace
- CROSS JOIN LATERAL (SELECT CASE WHEN t.oid = $1::regclass::oid THEN $2::text
+ CROSS JOIN LATERAL (SELECT CASE WHEN t.oid = $1::oid THEN $2::text
                                  ELSE $2::text || '_' || t.oid::text END::name) AS wanted (name)
   LEFT JOIN pg_catalog.pg_class AS c ON c.relnamespace = n.oid AND c.relname = wanted.name
   LEFT JOIN pg_catalog.pg_index AS i ON i.indexrelid = c.oid AND i.indrelid = t.oid
  WHERE t.relkind = 'r'
-   AND t.oid IN (SELECT $1::regclass::oid
-                 UNION SELECT relid::oid FROM pg_catalog.pg_partition_tree($1::regclass))
+   AND t.oid IN (SELECT $1::oid
+                 UNION SELECT relid::oid FROM pg_catalog.pg_partition_tree($1::oid::regclass))
    AND NOT EXISTS (SELECT FROM pg_catalog.pg_index AS done
                      JOIN pg_catalog.pg_class AS d ON d.oid = done.indexrelid
-                    WHERE done.indrelid = $1::regclass::oid AND done.indisvalid
+                    WHERE done.indrelid = $1::oid AND done.indisvalid
                       AND d.relname = $2::text::name)
  ORDER BY t.oid)";
+
+// After a table was replaced, the former table's index still has the name.
+constexpr const char* replaced_index_query = R"(
+SELECT c.oid
+  FROM pg_catalog.pg_class AS t
+  JOIN pg_catalog.pg_class AS c ON c.relnamespace = t.relnamespace AND c.relname = $2::name
+  JOIN pg_catalog.pg_index AS i ON i.indexrelid = c.oid
+ WHERE t.oid = $1::oid AND i.indrelid <> t.oid)";
 
 constexpr const char* index_progress_query = R"(
 SELECT relid::regclass, phase, blocks_done, blocks_total, current_locker_pid
   FROM pg_catalog.pg_stat_progress_create_index
  WHERE datname = pg_catalog.current_database()
-   AND $1::regclass::oid IN (relid, pg_catalog.pg_partition_root(relid::regclass)::oid))";
+   AND $1::oid IN (relid, pg_catalog.pg_partition_root(relid::regclass)::oid))";
 
 struct LeafIndex {
   std::string schema;  // all three are quoted
@@ -54,13 +63,9 @@ struct LeafIndex {
   }
 };
 
-std::string indexed_table(const Queue& queue) {
-  return double_quoted(queue.schema) + "." + queue.preset.table;
-}
-
 std::vector<LeafIndex> leaf_indexes(Connection& connection, const Queue& queue) {
   if (queue.preset.index_name.empty() || queue.owner.empty()) return {};
-  const Parameter parameters[] = {indexed_table(queue), queue.preset.index_name};
+  const Parameter parameters[] = {queue.table_oid, queue.preset.index_name};
   const Result rows = connection.query(leaf_query, parameters, index_catalog_limit);
   std::vector<LeafIndex> leaves;
   for (int row = 0; row < rows.rows(); ++row) {
@@ -75,7 +80,7 @@ std::vector<LeafIndex> leaf_indexes(Connection& connection, const Queue& queue) 
 
 // Returns whether an index is being built on the queue's table.
 bool log_index_progress(Connection& connection, const Queue& queue) {
-  const Parameter parameters[] = {indexed_table(queue)};
+  const Parameter parameters[] = {queue.table_oid};
   const Result rows = connection.query(index_progress_query, parameters, index_catalog_limit);
   for (int row = 0; row < rows.rows(); ++row) {
     std::string detail;
@@ -117,6 +122,16 @@ void run_without_timeouts(Connection& connection, const std::string& statement) 
 
 std::vector<std::string> index_statements(Connection& connection, const Queue& queue) {
   std::vector<std::string> statements;
+  const std::string& name = queue.preset.index_name;
+  if (name.empty() || queue.owner.empty()) return statements;
+  const Parameter parameters[] = {queue.table_oid, name};
+  const Result replaced = connection.query(replaced_index_query, parameters, index_catalog_limit);
+  if (replaced.rows() > 0) {
+    // Renaming blocks no writes. The install script drops it.
+    statements.push_back(
+        render(queue, fmt::format("ALTER INDEX @schema@.{0} RENAME TO {0}_replaced_{1};", name,
+                                  replaced.text(0, 0))));
+  }
   for (const LeafIndex& leaf : leaf_indexes(connection, queue)) {
     if (leaf.valid) continue;
     if (leaf.exists) statements.push_back(leaf.drop());

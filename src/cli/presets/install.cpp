@@ -9,6 +9,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/indexes.hpp"
+#include "cli/presets/placement.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::presets {
@@ -48,10 +49,16 @@ void retry_while_locked(const Queue& queue, Milliseconds lock_wait,
 }
 
 void require_owner_login(Connection& connection, const Queue& queue) {
-  const Result role = connection.query("SELECT session_user, current_user", {}, install_step_limit);
-  if (role.text(0, 0) == queue.owner && role.text(0, 1) == queue.owner) return;
+  const Parameter parameters[] = {queue.owner};
+  const Result role = connection.query(
+      "SELECT rolname = $1::name OR NOT rolsuper AND pg_catalog.pg_has_role(rolname, $1::name, "
+      "'USAGE')"
+      "  FROM pg_catalog.pg_roles WHERE rolname = session_user",
+      parameters, install_step_limit);
+  if (role.boolean(0, 0)) return;
   throw std::invalid_argument(
-      fmt::format("connect as role \"{}\", which owns {}", queue.owner, render(queue, "@table@")));
+      fmt::format("connect as role \"{}\", which owns {}, or as a member that is no superuser",
+                  queue.owner, render(queue, "@table@")));
 }
 
 }  // namespace
@@ -60,8 +67,8 @@ void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as
              Milliseconds lock_wait) {
   Connection connection(database);
   if (run_as == RunAs::session) require_owner_login(connection, queue);
-  retry_while_locked(queue, lock_wait,
-                     [&] { connection.run(check_script(queue, run_as), install_step_limit); });
+  const std::string check = check_script(queue, run_as, adds_tables(connection, queue));
+  retry_while_locked(queue, lock_wait, [&] { connection.run(check, install_step_limit); });
   try {
     build_indexes(database, queue);
   } catch (const StoreError& error) {

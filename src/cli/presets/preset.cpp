@@ -1,9 +1,11 @@
 #include "cli/presets/preset.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <string_view>
@@ -29,19 +31,38 @@ std::optional<std::string> directive(const std::string& line, std::string_view k
   return line.substr(mark.size());
 }
 
+// Returns whether `from` occurred.
+bool replace_in_template(std::string& text, std::string_view from, std::string_view to) {
+  bool found = false;
+  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
+    text.replace(at, from.size(), to);
+    found = true;
+  }
+  return found;
+}
+
 std::string read_template(const std::string& name) {
   const std::filesystem::path path = preset_folder() / (name + ".sql");
   std::ifstream file(path);
   if (!file) throw std::invalid_argument(fmt::format("cannot read {}", path.string()));
   std::string text;
   for (std::string line; std::getline(file, line);) {
-    const auto included = directive(line, "Include");
-    text += included ? read_template("common/" + *included) : line + "\n";
+    if (const auto included = directive(line, "Include")) {
+      text += common_template(*included);
+    } else if (const auto standalone = directive(line, "Include-in-home")) {
+      // Users run such a file by hand too, so it knows only one schema.
+      std::string part = common_template(*standalone);
+      replace_in_template(part, "@schema@", "@home@");
+      text += part;
+    } else {
+      text += line + "\n";
+    }
   }
   return text;
 }
 
-// The header is the section without a name.
+// The header is the section without a name. A definition is a section named like its placeholder,
+// and loses its comments and blank lines.
 std::map<std::string, std::string> split_sections(const std::string& text) {
   std::map<std::string, std::string> sections;
   std::istringstream lines(text);
@@ -49,11 +70,45 @@ std::map<std::string, std::string> split_sections(const std::string& text) {
   for (std::string line; std::getline(lines, line);) {
     if (const auto next = directive(line, "Section")) {
       current = *next;
-    } else {
+    } else if (const auto defined = directive(line, "Define")) {
+      current = fmt::format("@{}@", *defined);
+      sections[current].clear();
+    } else if (!current.starts_with('@')) {
       sections[current] += line + "\n";
+    } else if (!line.empty() && !line.starts_with("--")) {
+      sections[current] += (sections[current].empty() ? "" : "\n") + line;
     }
   }
   return sections;
+}
+
+std::string expand_definitions(std::string text,
+                               const std::map<std::string, std::string>& sections) {
+  // Definitions use each other, so no chain is longer than their number.
+  for (std::size_t round = 0; round <= sections.size(); ++round) {
+    bool changed = false;
+    for (const auto& [name, definition] : sections) {
+      if (name.starts_with('@') && replace_in_template(text, name, definition)) changed = true;
+    }
+    if (!changed) return text;
+  }
+  throw std::invalid_argument("a definition of the preset contains itself");
+}
+
+// Every name that follows "@home@." in the install script.
+std::vector<std::string> objects_in_home(const Preset& preset) {
+  constexpr std::string_view mark = "@home@.";
+  std::string text = preset.install;
+  replace_in_template(text, "@prefix@", preset.prefix());
+  std::set<std::string> names = {preset.records, preset.source_name(), preset.requeue_name()};
+  for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at + 1)) {
+    const auto start = text.begin() + static_cast<std::ptrdiff_t>(at + mark.size());
+    const std::string name(start, std::find_if(start, text.end(), [](unsigned char each) {
+                             return std::isalnum(each) == 0 && each != '_';
+                           }));
+    if (!name.empty()) names.insert(name);
+  }
+  return {names.begin(), names.end()};
 }
 
 std::vector<std::string> header_values(const std::string& header, std::string_view key) {
@@ -90,12 +145,18 @@ void parse_preset_header(const std::string& header, Preset& preset) {
       preset.columns.push_back(fmt::format("{}.{}", table, column));
     }
   }
+  for (const std::string& line : header_values(header, "Retired")) {
+    std::istringstream words(line);
+    for (std::string name; words >> name;) preset.retired.push_back(name);
+  }
   std::istringstream index(fmt::format("{}", fmt::join(header_values(header, "Index"), " ")));
   index >> preset.index_name >> std::ws;
   std::getline(index, preset.index_definition);
 }
 
 }  // namespace
+
+std::string common_template(const std::string& name) { return read_template("common/" + name); }
 
 std::vector<std::string> preset_names() {
   std::vector<std::string> names;
@@ -129,10 +190,13 @@ Preset load_preset(const std::string& name) {
     return preset;
   }
   parse_preset_header(sections[""], preset);
+  sections.merge(split_sections(common_template("defaults")));
   preset.notes = sections["notes"];
-  preset.check = sections["check"] + read_template("common/check");
-  preset.install = sections["install"];
-  preset.remove = sections["remove"];
+  preset.check = sections["check"] + common_template("check");
+  preset.install = expand_definitions(sections["install"], sections);
+  preset.remove = common_template("remove");
+  preset.damage = expand_definitions(common_template("damage"), sections);
+  preset.objects = objects_in_home(preset);
   return preset;
 }
 

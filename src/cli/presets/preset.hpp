@@ -18,20 +18,30 @@ struct Preset {
   std::string releases;
   std::string default_schema;
   std::string table;
-  std::vector<std::string> columns;  // required, each as "table.column"
+  std::vector<std::string> columns;  // required, each as "table.column" or "table.column:type"
   std::string records;               // the table that the preset's trigger writes
-  std::string view;
+  std::string view;                  // the documented names of the source and the transition
   std::string transition;
   std::string index_name;  // empty if the queue's table needs no index
   std::string index_definition;
+  std::vector<std::string> objects;       // what `install` creates in the preset's home
+  std::vector<std::string> retired;       // objects of earlier revisions
   std::optional<int> default_max_deaths;  // for queues that store no attempt limit
 
-  // Templates, with their includes expanded.
+  // Templates, with their includes and definitions expanded.
   std::string notes;
   std::string check;
   std::string install;
   std::string remove;
+  std::string damage;  // a PL/pgSQL block
+
+  std::string prefix() const { return "ql3_" + kind; }
+  std::string source_name() const { return prefix() + "_source"; }
+  std::string requeue_name() const { return prefix() + "_requeue"; }
 };
+
+// The template queues/common/NAME.sql, with its includes expanded.
+std::string common_template(const std::string& name);
 
 // Sorted.
 std::vector<std::string> preset_names();

@@ -17,17 +17,41 @@ struct Settings {
   std::optional<int> max_deaths;
   bool fail_on_death = false;
   bool trust_pooler = false;
+  bool own_schema = true;  // false: the objects are in the queue's schema
+  bool allow_published = false;
 };
 
 struct Queue {
   Preset preset;
   std::string schema;
-  std::string owner;           // of the queue's table; empty if there is no such table
+  std::string owner;  // of the queue's table; empty if there is no such table
+  std::string table_oid;
   bool has_columns = false;    // false for an unsupported release or an unrelated table
   bool has_index = false;      // also a partial or invalid one, left by an interrupted attach
   int installed_revision = 0;  // 0: not installed
   Settings settings;
+
+  // Where the installed objects are. Migrations can move them, or the table without them.
+  std::string installed_home;
+  std::string attached_schema;              // the queue's, at the last attach
+  std::vector<std::string> former_schemas;  // the queue's, and any other with an alias
+  bool has_aliases = false;
+  std::string installer;  // owns the installed objects
+  // The table's trigger is the installer's, so the table's owner has accepted that role's code.
+  bool trusts_installer = false;
+
+  // The schema for the preset's tables and functions.
+  std::string home() const;
 };
+
+// The revision from which objects can have a schema of their own.
+inline constexpr int first_revision_with_home = 3;
+
+// The schema that ql3 creates for a kind.
+std::string own_schema_of(const std::string& kind);
+
+// The command that repairs the installed preset.
+std::string repair_command(const Queue& queue);
 
 // A queue in `schema` with the preset's default settings, as assumed without a database.
 Queue assumed_queue(const Preset& preset, const std::string& schema);
@@ -41,7 +65,8 @@ std::vector<Queue> detect_queues(Connection& connection);
 // Throws std::invalid_argument if there are several candidates.
 std::optional<Queue> choose_queue(const std::vector<Queue>& found, const std::string& schema);
 
-// The comment from which detect_queues() reads the revision and the settings.
+// The comment from which detect_queues() reads the revision and the settings. The install script
+// adds the queue's schema.
 std::string installation_comment(const Queue& queue);
 
 }  // namespace ql3::cli::presets

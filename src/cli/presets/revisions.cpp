@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/presets/commands.hpp"
+#include "cli/presets/damage.hpp"
 
 namespace ql3::cli::presets {
 
@@ -16,6 +17,19 @@ std::string schema_argument(const Queue& queue) {
     argument += character == '\'' ? "'\\''" : std::string(1, character);
   }
   return argument + "'";
+}
+
+ReadyCheck check_preset_objects(Connection& connection, const Queue& queue) {
+  const std::string damage = find_damage(connection, queue);
+  ReadyCheck check;
+  check.name = "preset_objects";
+  check.needed_for = "recovery";
+  check.ok = damage.empty();
+  check.detail = fmt::format(
+      "kind {}: {}", queue.settings.kind,
+      check.ok ? fmt::format("the objects in schema \"{}\" are intact", queue.home()) : damage);
+  if (!check.ok) check.remedy = repair_command(queue);
+  return check;
 }
 
 }  // namespace
@@ -36,6 +50,9 @@ std::vector<ReadyCheck> check_revisions(Connection& connection) {
           fmt::format("ql3 attach --preset {}{}", queue.preset.name, schema_argument(queue));
     }
     checks.push_back(std::move(check));
+    if (queue.installed_revision == queue.preset.revision) {
+      checks.push_back(check_preset_objects(connection, queue));
+    }
   }
   return checks;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include <fmt/format.h>
@@ -31,56 +32,118 @@ SET LOCAL lock_timeout = '200ms';
 SET LOCAL statement_timeout = '800ms';
 )";
 
-// The default schema is known not to be a keyword, and stays unquoted.
-bool in_default_schema(const Queue& queue) { return queue.schema == queue.preset.default_schema; }
+constexpr std::string_view set_owner_role = R"(DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = @schema_name@ AND relname = '@table_name@'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+)";
+
+// The default schema and ql3's own are known not to be keywords, and stay unquoted.
+bool needs_no_quotes(const Queue& queue, const std::string& schema) {
+  return schema == queue.preset.default_schema || schema == own_schema_of(queue.settings.kind);
+}
+
+std::string schema_in_sql(const Queue& queue, const std::string& schema) {
+  return needs_no_quotes(queue, schema) ? schema : sql_identifier(schema);
+}
+
+// The start of a string literal, which the template continues and closes.
+std::string schema_in_literal(const Queue& queue, const std::string& schema) {
+  std::string start = sql_literal(needs_no_quotes(queue, schema) ? schema : double_quoted(schema));
+  start.pop_back();
+  return start;
+}
+
+// Spelled with its dot, so that replacing "public." adapts a printed script to another schema.
+std::string schema_as_name(const Queue& queue, const std::string& schema) {
+  if (schema != queue.preset.default_schema) return sql_literal(schema) + "::name";
+  return fmt::format("(parse_ident('{}.{}'))[1]::name", schema, queue.preset.table);
+}
+
+std::string name_array(const std::vector<std::string>& names) {
+  return fmt::format("'{{{}}}'::name[]", fmt::join(names, ", "));
+}
 
 std::map<std::string, std::string> placeholders_of(const Queue& queue) {
   const Preset& preset = queue.preset;
   const Settings& settings = queue.settings;
-  const std::string schema = in_default_schema(queue) ? queue.schema : sql_identifier(queue.schema);
+  const std::string schema = schema_in_sql(queue, queue.schema);
+  const std::string home = schema_in_sql(queue, queue.home());
+  const std::string schema_literal = schema_in_literal(queue, queue.schema);
+  const std::string home_literal = schema_in_literal(queue, queue.home());
   std::string max_deaths = settings.max_deaths ? std::to_string(*settings.max_deaths) : "NULL";
   if (settings.fail_on_death) max_deaths = "1";
   // Sessions outlive an attach, and must not reuse what they cached under other settings.
   const std::size_t cache = std::hash<std::string>()(queue.schema + installation_comment(queue));
+
+  std::vector<std::string> all_names = preset.objects;
+  all_names.insert(all_names.end(), preset.retired.begin(), preset.retired.end());
+  all_names.insert(all_names.end(), {preset.view, preset.transition});
+  if (!preset.index_name.empty()) all_names.push_back(preset.index_name);
+  std::set<std::string> places = {schema_as_name(queue, queue.schema),
+                                  schema_as_name(queue, own_schema_of(settings.kind))};
+  for (const std::string& each : queue.former_schemas) places.insert(schema_as_name(queue, each));
+  if (!queue.installed_home.empty()) places.insert(schema_as_name(queue, queue.installed_home));
+
   return {{"@schema@", schema},
-          {"@prefix@", "ql3_" + preset.kind},
+          {"'@schema@", schema_literal},
+          {"@schema_name@", schema_as_name(queue, queue.schema)},
+          {"@home@", home},
+          {"'@home@", home_literal},
+          {"@home_name@", schema_as_name(queue, queue.home())},
+          {"@own_schema@", schema_as_name(queue, own_schema_of(settings.kind))},
+          {"@places@", fmt::format("ARRAY[{}]", fmt::join(places, ", "))},
+          {"@prefix@", preset.prefix()},
           {"@table@", schema + "." + preset.table},
-          {"@source@", schema + "." + preset.view},
-          {"@transition@", schema + "." + preset.transition},
+          {"'@table@", schema_literal + "." + preset.table},
+          {"@table_name@", preset.table},
+          {"@source@", home + "." + preset.source_name()},
+          {"'@source@", home_literal + "." + preset.source_name()},
+          {"@transition@", home + "." + preset.requeue_name()},
+          {"'@transition@", home_literal + "." + preset.requeue_name()},
+          {"@view_name@", preset.view},
+          {"@transition_name@", preset.transition},
+          {"@index_name@", preset.index_name.empty() ? preset.prefix() : preset.index_name},
           {"@records@", preset.records},
+          {"@home_names@", name_array(preset.objects)},
+          {"@retired_names@", name_array(preset.retired)},
+          {"@all_names@", name_array(all_names)},
+          {"@former_owner@", sql_literal(queue.trusts_installer ? queue.installer : "") + "::name"},
+          {"@installed_revision@", std::to_string(queue.installed_revision)},
+          {"@home_changes@", queue.installed_home != queue.home() ? "true" : "false"},
+          {"@settings@", sql_literal(installation_comment(queue))},
+          {"@repair@", repair_command(queue)},
           {"@releases@", preset.releases},
-          {"@columns@", fmt::format("{}", fmt::join(preset.columns, " "))},
+          {"@columns@", fmt::format("{}", fmt::join(preset.columns, ", "))},
           {"@max_deaths@", max_deaths},
           {"@trust_pooler@", settings.trust_pooler ? "true" : "false"},
           {"@cache@", fmt::format("ql3_preset.worker_{:x}", cache)}};
 }
 
 // One statement, so that statement_timeout limits all of it.
-std::string as_one_statement(const Queue& queue, RunAs run_as, std::string_view body) {
-  if (run_as == RunAs::session) {
-    return fmt::format("DO $run$ BEGIN EXECUTE $preset$\n{}$preset$; END $run$;\n", body);
-  }
-  return fmt::format("SELECT ql3.ql3_run_as_owner('@schema@.{}', $preset$\n{}$preset$);\n",
-                     queue.preset.table, body);
+std::string as_one_statement(std::string_view body) {
+  return fmt::format("DO $run$ BEGIN EXECUTE $preset$\n{}$preset$; END $run$;\n", body);
+}
+
+std::string as_table_owner(RunAs run_as, std::string_view body) {
+  if (run_as == RunAs::session) return std::string(set_owner_role) + as_one_statement(body);
+  return fmt::format("SELECT ql3.ql3_run_as_owner('@table@', $preset$\n{}$preset$);\n", body);
 }
 
 }  // namespace
 
 std::string render(const Queue& queue, std::string_view text) {
-  constexpr std::string_view literal_start = "'@schema@";
   const auto placeholders = placeholders_of(queue);
   std::string sql;
   while (!text.empty()) {
-    if (text.starts_with(literal_start) && !in_default_schema(queue)) {
-      // The schema begins a string literal, which the template continues and closes.
-      sql += sql_literal(double_quoted(queue.schema));
-      sql.pop_back();
-      text.remove_prefix(literal_start.size());
-      continue;
-    }
-    const auto found = text.front() == '@'
-                           ? placeholders.find(std::string(text.substr(0, text.find('@', 1) + 1)))
-                           : placeholders.end();
+    // A name is quoted differently where it begins a string literal.
+    const std::size_t start = text.starts_with("'@") ? 1 : 0;
+    const auto found =
+        text[start] == '@'
+            ? placeholders.find(std::string(text.substr(0, text.find('@', start + 1) + 1)))
+            : placeholders.end();
     if (found == placeholders.end()) {
       sql += text.front();
       text.remove_prefix(1);
@@ -101,37 +164,41 @@ std::string application_notes(const Queue& queue) {
   return notes;
 }
 
-std::string check_script(const Queue& queue, RunAs run_as) {
+std::string check_script(const Queue& queue, RunAs run_as, bool adds_tables) {
+  std::string body = queue.preset.check;
+  if (adds_tables && !queue.settings.allow_published) body += common_template("publications");
   return render(queue, fmt::format("{}SET LOCAL lock_timeout = '3s';\n{}COMMIT;\n", script_start,
-                                   as_one_statement(queue, run_as, queue.preset.check)));
+                                   as_table_owner(run_as, body)));
+}
+
+std::string damage_script(const Queue& queue) {
+  return render(queue, fmt::format("{}DO $$\nDECLARE thorough constant boolean := true;\nBEGIN\n{}"
+                                   "END $$;\nCOMMIT;\n",
+                                   script_start, queue.preset.damage));
 }
 
 std::string install_script(const Queue& queue, RunAs run_as) {
   const Preset& preset = queue.preset;
-  std::string body = "LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;\n\n";
+  std::string body = "LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;\n\n" + preset.install;
   if (!preset.index_name.empty()) {
     body += fmt::format(
-        "-- Finds the index that was built concurrently, or adopts those of the partitions.\n"
-        "CREATE INDEX IF NOT EXISTS {} ON @table@\n  {};\n\n",
+        "\n-- Finds the index that was built concurrently, or adopts those of the partitions.\n"
+        "CREATE INDEX IF NOT EXISTS {} ON @table@\n  {};\n",
         preset.index_name, preset.index_definition);
   }
-  body += preset.install;
-  body += fmt::format(
-      "COMMENT ON FUNCTION @transition@(text, text, timestamptz, text, jsonb) IS\n  {};\n",
-      sql_literal(installation_comment(queue)));
-  return render(queue, fmt::format("{}{}{}{}COMMIT;\n", script_start, maintenance_lock,
-                                   short_timeouts, as_one_statement(queue, run_as, body)));
+  return render(queue,
+                fmt::format("{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock, short_timeouts,
+                            common_template("prepare"), as_table_owner(run_as, body),
+                            queue.settings.own_schema ? "" : common_template("drop-schema")));
 }
 
-std::string remove_script(const Queue& queue, std::string_view first) {
-  std::string body = queue.preset.remove;
-  if (!queue.preset.index_name.empty()) {
-    body += fmt::format("DROP INDEX IF EXISTS @schema@.{};\n", queue.preset.index_name);
-  }
-  // Dropping runs no code of the owner, so it needs no change of role.
+std::string remove_script(Queue queue, std::string_view first) {
+  // Dropping runs no code of the objects' owner, so it needs neither trust nor a change of role.
+  queue.trusts_installer = true;
+  const std::string body = queue.preset.remove + common_template("drop-schema");
   return fmt::format("{}{}{}{}{}COMMIT;\n", script_start,
                      queue.owner.empty() ? "" : render(queue, maintenance_lock), first,
-                     short_timeouts, render(queue, as_one_statement(queue, RunAs::session, body)));
+                     short_timeouts, render(queue, as_one_statement(body)));
 }
 
 }  // namespace ql3::cli::presets

@@ -8,10 +8,10 @@
 
 namespace ql3::cli::presets {
 
-// How statements come to run as the owner of the queue's table. SET ROLE is no option: code of the
-// owner could undo it and gain the caller's privileges.
+// How statements come to run as the owner of the queue's table. Code of the owner can undo SET
+// ROLE and gain the caller's privileges, so a superuser needs the extension.
 enum class RunAs {
-  session,   // the connection is the owner's; needs no extension
+  session,   // the connection is the owner's, or that of a member, which uses SET ROLE
   extension  // through ql3_run_as_owner()
 };
 
@@ -23,9 +23,10 @@ std::string application_notes(const Queue& queue);
 
 // Each of these is one transaction. Those that change the queue's table time out rather than block
 // its writers for a second, and can be repeated.
-std::string check_script(const Queue& queue, RunAs run_as);
+std::string check_script(const Queue& queue, RunAs run_as, bool adds_tables);
+std::string damage_script(const Queue& queue);
 std::string install_script(const Queue& queue, RunAs run_as);
 // `first` is SQL that commits or fails together with the removal.
-std::string remove_script(const Queue& queue, std::string_view first = {});
+std::string remove_script(Queue queue, std::string_view first = {});
 
 }  // namespace ql3::cli::presets

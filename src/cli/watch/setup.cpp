@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <optional>
 #include <stdexcept>
+#include <utility>
 
 #include <fmt/ranges.h>
 
+#include "cli/control/privileges.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
+#include "cli/presets/damage.hpp"
 #include "cli/presets/quoting.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
@@ -30,6 +34,7 @@ class SourceSetup {
     std::vector<SourceName> sources = registered();
     std::erase_if(sources, [&](const SourceName& source) { return !is_selected(source.kind); });
     if (sources.empty()) throw_nothing_found();
+    if (bridged_) bypass_aliases(sources);
     if (only_said(request_.consent.dry_run, "install nothing and start to supervise")) return {};
     return sources;
   }
@@ -45,23 +50,32 @@ class SourceSetup {
     const Result rows = queue_.query(
         "SELECT kind, names_workers FROM ql3.ql3_kinds() WHERE kind <> 'dispatch'", {}, act_limit);
     std::vector<SourceName> sources;
+    sources.reserve(static_cast<std::size_t>(rows.rows()));
     for (int row = 0; row < rows.rows(); ++row) {
       sources.push_back({std::string(rows.text(row, 0)), {}, {}, {}, rows.boolean(row, 1)});
     }
     return sources;
   }
 
-  bool is_registered(const SourceName& wanted) {
-    for (const SourceName& source : registered()) {
-      if (source.kind != wanted.kind) continue;
-      if (!bridged_ || (source.view == wanted.view && source.transition == wanted.transition)) {
-        return true;
-      }
-      throw std::invalid_argument(
-          fmt::format("kind {} is registered for {} and {}; detach it first", source.kind,
-                      source.view, source.transition));
+  std::optional<SourceName> registration_of(const std::string& kind) {
+    for (SourceName& source : registered()) {
+      if (source.kind == kind) return std::move(source);
     }
-    return false;
+    return std::nullopt;
+  }
+
+  // The registration has a preset's documented names, which watchers of 1.1.0 expect. They are
+  // slower than the objects behind them, and schema tools drop them.
+  void bypass_aliases(std::vector<SourceName>& sources) {
+    for (const presets::Queue& queue : presets::detect_queues(queue_)) {
+      if (queue.installed_revision < presets::first_revision_with_home) continue;
+      const std::string home = presets::sql_identifier(queue.installed_home);
+      for (SourceName& source : sources) {
+        if (!source.is_preset || source.kind != queue.settings.kind) continue;
+        source.view = home + "." + queue.preset.source_name();
+        source.transition = home + "." + queue.preset.requeue_name();
+      }
+    }
   }
 
   // Prints or runs the missing steps. Returns whether there were any.
@@ -81,11 +95,12 @@ class SourceSetup {
   bool is_usable(const presets::Queue& queue) {
     if (!is_selected(queue.settings.kind)) return false;
     std::string obstacle;
-    if (!queue.has_columns) {
+    if (queue.owner.empty()) {
+      obstacle = "it no longer exists";
+    } else if (!queue.has_columns) {
       obstacle = "it lacks the columns of " + queue.preset.releases;
-    } else if (bridged_ &&
-               queue_.query("SELECT current_user", {}, act_limit).text(0, 0) != queue.owner) {
-      obstacle = fmt::format("connect as role \"{}\", which owns it", queue.owner);
+    } else if (bridged_) {
+      obstacle = login_obstacle(queue_, queue.owner);
     }
     if (obstacle.empty()) return true;
     log::warn("skipping {}.{}: {}", queue.schema, queue.preset.table, obstacle);
@@ -98,21 +113,57 @@ class SourceSetup {
             schema + "." + queue.preset.transition, true};
   }
 
-  bool add_preset(const presets::Queue& queue, const Consent& consent) {
-    const bool attaches = queue.installed_revision < queue.preset.revision ||
-                          (!bridged_ && !is_registered(name_of(queue)));
-    if (attaches) {
-      presets::AttachRequest attach;
-      attach.preset = queue.preset.name;
-      attach.schema = queue.schema;
-      attach.install_only = bridged_;
-      presets::attach_preset(request_.database, attach, consent);
+  void attach(const presets::Queue& queue, const Consent& consent) {
+    presets::AttachRequest request;
+    request.preset = queue.preset.name;
+    request.schema = queue.schema;
+    request.install_only = bridged_;
+    request.allow_published = request_.allow_published;
+    presets::attach_preset(request_.database, request, consent);
+  }
+
+  // Why attaching a supervised queue again would help, or "".
+  std::string reason_to_repair(const presets::Queue& queue) {
+    if (queue.installed_revision < queue.preset.revision) return "its preset has a newer revision";
+    return presets::find_damage(queue_, queue);
+  }
+
+  // A restart must neither prompt nor change a schema unasked, and a repair that fails must not
+  // keep the other kinds from being supervised. Returns whether the queue is up to date.
+  bool maintain(const presets::Queue& queue) {
+    const std::string reason = reason_to_repair(queue);
+    if (reason.empty()) return true;
+    const std::string& kind = queue.settings.kind;
+    if (!request_.consent.yes && !request_.consent.dry_run) {
+      log::warn("{}: {}; pass --yes, or run: {}", kind, reason, presets::repair_command(queue));
+      return false;
     }
-    if (!bridged_) return attaches;
+    log::info("{}: {}; attaching again", kind, reason);
+    try {
+      attach(queue, request_.consent);
+      return true;
+    } catch (const StoreError& error) {
+      const ServerText& server = error.server();
+      log::error("{}: cannot attach again: {}. {} {}", kind,
+                 server.message.empty() ? error.what() : server.message, server.detail,
+                 server.hint);
+      return false;
+    }
+  }
+
+  bool add_preset(const presets::Queue& queue, const Consent& consent) {
+    const bool is_new = queue.installed_revision == 0 || !registration_of(queue.settings.kind);
+    if (!is_new) {
+      // Not while the missing steps of other queues are only shown.
+      if (consent.dry_run != request_.consent.dry_run || !maintain(queue)) return false;
+    } else if (!bridged_ || queue.installed_revision == 0 || !reason_to_repair(queue).empty()) {
+      attach(queue, consent);
+    }
+    if (!bridged_) return is_new;
     // A second queue of the same preset gets its kind only when it is installed.
     const auto now =
         presets::choose_queue(presets::detect_queues(queue_, queue.preset), queue.schema);
-    return add_source(name_of(now.value_or(queue)), consent) || attaches;
+    return add_source(name_of(now.value_or(queue)), consent) || is_new;
   }
 
   SourceName own_source() {
@@ -129,8 +180,21 @@ class SourceSetup {
     return source;
   }
 
-  bool add_source(const SourceName& source, const Consent& consent) {
-    if (is_registered(source)) return false;
+  bool add_source(SourceName source, const Consent& consent) {
+    if (const auto known = registration_of(source.kind)) {
+      if (!bridged_ || (known->view == source.view && known->transition == source.transition)) {
+        return false;
+      }
+      if (!known->is_preset || !source.is_preset) {
+        throw std::invalid_argument(
+            fmt::format("kind {} is registered for {} and {}; detach it first", known->kind,
+                        known->view, known->transition));
+      }
+      // The queue has moved. Its pauses and parks stay where they are.
+      const SourceName moved = std::exchange(source, *known);
+      source.view = moved.view;
+      source.transition = moved.transition;
+    }
     const std::string script =
         bridged_
             ? registration_script(queue_, source)

@@ -16,3 +16,4 @@ CREATE TABLE oban_jobs (
   attempted_at timestamp,
   discarded_at timestamp
 );
+CREATE INDEX ON oban_jobs (state, queue, scheduled_at, id);

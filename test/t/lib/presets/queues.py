@@ -26,6 +26,10 @@ class Queue:
     def kind(self):
         return self.name.replace("-", "_")
 
+    @property
+    def home(self):
+        return f"ql3_queue_{self.kind}"
+
 
 GRAPHILE = Queue(
     "graphile-worker", "graphile_worker", "_private_jobs", "ql3_lost", "ql3_put_back",

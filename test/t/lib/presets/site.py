@@ -11,15 +11,18 @@ import psycopg2
 import tap
 from program import ROOT, Stage
 
+from presets.batches import BATCHES
 from presets.queues import GRAPHILE, QUEUES
 
 HOST = socket.gethostname()
 ALIVE, DEAD = os.getpid(), 4194303
+TAG = "ql3:0123456789abcdef"
 PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
 DATA = f"{ROOT}/test/t/data/presets"
 OBJECTS = """
 SELECT oid::regclass::text FROM pg_class WHERE oid >= 16384 AND relnamespace <> 'pg_toast'::regnamespace
 UNION ALL SELECT oid::regprocedure::text FROM pg_proc WHERE oid >= 16384
+UNION ALL SELECT nspname FROM pg_namespace WHERE nspname LIKE 'ql3_%'
 UNION ALL SELECT tgrelid::regclass || ' ' || tgname FROM pg_trigger"""
 numbers = itertools.count()
 
@@ -43,6 +46,7 @@ class Site:
     def __init__(self, stage, queue, release):
         self.stage, self.queue, self.release = stage, queue, release
         self.schema, self.connections = queue.schema, []
+        self.home, self.owner, self.batch = queue.home, "app", BATCHES[queue.kind]
         self.database = template = f"template_{release}"
         if not stage.ask("SELECT 1 FROM pg_database WHERE datname = %s", template):
             stage.ask(f"CREATE DATABASE {template} OWNER app")
@@ -54,6 +58,10 @@ class Site:
         self.database = f"site_{next(numbers)}"
         stage.ask(f"CREATE DATABASE {self.database} OWNER app TEMPLATE {template}")
         self.db, self.admin = self.connect(), self.connect("postgres")
+
+    @property
+    def source(self):
+        return f"{self.home}.ql3_{self.queue.kind}_source"
 
     def environment(self):
         return {**self.stage.environment, "PGHOST": self.stage.host, "PGPORT": self.stage.port,
@@ -80,7 +88,7 @@ class Site:
         connection = psycopg2.connect(host=server.host, port=server.port, user=user, dbname=self.database,
                                       application_name=name)
         connection.autocommit = True
-        ask(connection, f"SET search_path = {quoted(self.schema)}")
+        ask(connection, f"SET search_path = {quoted(self.schema)}, {self.queue.home}")
         self.connections.append(connection)
         return connection
 
@@ -138,6 +146,18 @@ class Site:
             self.ask("INSERT INTO ql3_workers VALUES (%s, %s, %s) ON CONFLICT DO NOTHING", locker, host, pid)
         ask(connection or self.connect(name=name), self.queue.fetch, id=job, name=name, host=host, pid=pid, locker=locker)
         return job
+
+    def fetch_many(self, count, connection, add=True):
+        """A live worker takes jobs in one statement."""
+        if add:
+            self.ask(self.batch.add, count=count)
+        taken = ask(connection, self.batch.fetch, count=count, name=f"{HOST}:{ALIVE}", host=HOST, pid=ALIVE)
+        return [job for (job,) in taken]
+
+    def unreadable(self):
+        """Why the extension cannot read the kind, or None."""
+        rows = ask(self.admin, "SELECT detail FROM ql3.ql3_observe(1, %s) WHERE state = 'blind'", [self.queue.kind])
+        return rows[0][0] if rows else None
 
     def listed(self, job, columns):
         (row,) = self.ask(f"SELECT {columns} FROM {self.queue.view} WHERE id = %s", job)

@@ -1,0 +1,64 @@
+-- The names that the manual documents, in the queue's schema. Recovery works without them.
+--
+-- A function in a view runs with the reader's privileges. So that SELECT on the alias is enough,
+-- it calls a definer function, with a key that only the view can read.
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_alias_key (key uuid PRIMARY KEY);
+INSERT INTO @home@.@prefix@_alias_key
+SELECT gen_random_uuid() WHERE NOT EXISTS (SELECT FROM @home@.@prefix@_alias_key);
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_alias_rows(given uuid) RETURNS SETOF @source@
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+BEGIN
+  IF NOT EXISTS (SELECT FROM @home@.@prefix@_alias_key WHERE key = given) THEN
+    RAISE insufficient_privilege USING MESSAGE = 'only the view @view_name@ may call this function';
+  END IF;
+  RETURN QUERY SELECT * FROM @source@;
+END $$;
+
+DO $$
+DECLARE
+  definition constant text := $view$
+    CREATE OR REPLACE VIEW %s AS SELECT %s
+      FROM %s((SELECT key FROM %s LIMIT 1))$view$;
+  columns text := '*';
+BEGIN
+  -- Revisions 1 and 2 exposed the queue's own types, which blocks a migration of those types. They
+  -- stay only if the application has built on the view.
+  BEGIN
+    DROP VIEW IF EXISTS @schema@.@view_name@;
+  EXCEPTION WHEN dependent_objects_still_exist THEN
+    SELECT string_agg(
+             CASE WHEN old.attname IS NULL THEN quote_ident(new.attname)
+                  ELSE format('%I::%s %s AS %1$I', new.attname,
+                              format_type(old.atttypid, old.atttypmod),
+                              'COLLATE ' || nullif(old.attcollation, 0)::regcollation)
+             END, ', ' ORDER BY new.attnum)
+      INTO columns
+      FROM pg_attribute AS new
+      LEFT JOIN pg_attribute AS old
+             ON old.attrelid = '@schema@.@view_name@'::regclass AND old.attname = new.attname
+     WHERE new.attrelid = '@source@'::regclass;
+  END;
+  EXECUTE format(definition, '@schema@.@view_name@', columns, '@home@.@prefix@_alias_rows',
+                 '@home@.@prefix@_alias_key');
+END $$;
+
+CREATE OR REPLACE FUNCTION @schema@.@transition_name@(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN @transition@(judged_id, judged_run, judged_lost_at, verdict, evidence);
+END $$;
+
+-- The CLI reads the revision and the settings from these comments. Release 1.1.0 reads the alias's.
+DO $$
+DECLARE
+  settings constant jsonb := @settings@::jsonb || jsonb_build_object('schema', @schema_name@);
+  function text;
+BEGIN
+  FOREACH function IN ARRAY ARRAY['@transition@', '@schema@.@transition_name@'] LOOP
+    EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L',
+                   function, settings);
+  END LOOP;
+END $$;

@@ -1,0 +1,33 @@
+-- Definitions that all presets share. A preset may replace them.
+
+-- Define: event
+UPDATE
+
+-- Define: when
+
+-- Define: host_and_pid
+'{}'::text[]
+
+-- Define: other_damage
+NULL
+
+-- Define: taken_at
+a.taken_at
+
+-- The last three columns of a source, from the record a and the lease i. A session keeps its
+-- incarnation, so a process that outlives its wrapper, as under pm2, still names it. The exit
+-- says nothing about a job that was taken later.
+-- Define: incarnation_columns
+a.incarnation,
+       CASE WHEN @taken_at@ > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
+       CASE WHEN @taken_at@ > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END
+
+-- Always true, and free. It makes open sessions parse a statement of the trigger again after a
+-- change to these tables, so that a column of NEW may change its type.
+-- Define: reparse
+'@table@'::pg_catalog.regclass IS NOT NULL
+        AND '@home@.@records@'::pg_catalog.regclass IS NOT NULL
+
+-- See attach-time.sql.
+-- Define: attached_at
+@home@.@prefix@_attached_at()

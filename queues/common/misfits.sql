@@ -1,0 +1,20 @@
+    -- The required columns that the queue's tables lack, or have with another type.
+    SELECT string_agg(replace(wanted, ':', ' of type '), ', ')
+      FROM unnest('{@columns@}'::text[]) AS wanted
+     WHERE NOT EXISTS (
+             SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+              WHERE a.attrelid = (
+                      SELECT oid FROM pg_class
+                       WHERE relname = split_part(wanted, '.', 1)::name AND relkind IN ('r', 'p')
+                         AND relnamespace = (SELECT oid FROM pg_namespace
+                                              WHERE nspname = @schema_name@))
+                AND a.attname = split_part(split_part(wanted, ':', 1), '.', 2)::name
+                AND coalesce(nullif(t.typbasetype, 0), t.oid) = ANY (
+                      CASE split_part(wanted, ':', 2)
+                        WHEN '' THEN ARRAY[t.typbasetype, t.oid]
+                        WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
+                        WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
+                        WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
+                        ELSE ARRAY[to_regtype(split_part(wanted, ':', 2))::oid]
+                      END)
+             OFFSET 0)

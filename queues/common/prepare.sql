@@ -1,0 +1,49 @@
+-- Creates ql3's schema, and follows a change of the job table's owner. This needs the privileges
+-- of the caller, and runs no code of the owner.
+DO $$
+DECLARE
+  owner constant name := (SELECT pg_get_userbyid(relowner) FROM pg_class
+                           WHERE oid = '@table@'::regclass);
+  home record;
+  object record;
+  statement text;
+BEGIN
+  IF @home_name@ <> @schema_name@ THEN
+    SELECT pg_get_userbyid(nspowner) AS owner INTO home
+      FROM pg_namespace WHERE nspname = @home_name@;
+    IF NOT FOUND THEN
+      EXECUTE format('CREATE SCHEMA %I AUTHORIZATION %I', @home_name@, owner);
+      -- Undo default privileges.
+      FOR statement IN
+        SELECT DISTINCT format('REVOKE ALL ON SCHEMA %I FROM %s', nspname,
+                               coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+          FROM pg_namespace, aclexplode(nspacl)
+         WHERE nspname = @home_name@ AND grantee <> nspowner
+      LOOP
+        EXECUTE statement;
+      END LOOP;
+    ELSIF home.owner NOT IN (owner, @former_owner@) THEN
+      RAISE 'schema % belongs to another role', @home_name@
+        USING HINT = format('Drop it, or change its owner to %I.', owner);
+    END IF;
+  END IF;
+
+  BEGIN
+    IF @home_name@ <> @schema_name@ AND NOT EXISTS (
+         SELECT FROM pg_namespace
+          WHERE nspname = @home_name@ AND pg_get_userbyid(nspowner) = owner) THEN
+      EXECUTE format('ALTER SCHEMA %I OWNER TO %I', @home_name@, owner);
+    END IF;
+    FOR object IN
+-- Include: objects
+    LOOP
+      CONTINUE WHEN pg_get_userbyid(object.owner) = owner OR object.type = 'INDEX';
+      EXECUTE format('ALTER %s %s OWNER TO %I', object.type, object.identity, owner);
+    END LOOP;
+  EXCEPTION WHEN insufficient_privilege THEN
+    RAISE insufficient_privilege USING
+      MESSAGE = format('cannot transfer ql3''s objects to role %I, which owns the job table', owner),
+      DETAIL = SQLERRM,
+      HINT = 'Repeat the command as a superuser or as a member of both roles, or use REASSIGN OWNED.';
+  END;
+END $$;

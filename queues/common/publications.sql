@@ -1,0 +1,20 @@
+-- A subscriber stops at the first change to a table that it lacks.
+DO $$
+DECLARE
+  publication name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
+BEGIN
+  IF publication IS NULL AND to_regclass('pg_publication_namespace') IS NOT NULL THEN
+    SELECT p.pubname INTO publication
+      FROM pg_publication AS p
+      JOIN pg_publication_namespace AS s ON s.pnpubid = p.oid
+      JOIN pg_namespace AS n ON n.oid = s.pnnspid
+     WHERE n.nspname = @home_name@;
+  END IF;
+  IF publication IS NOT NULL THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('publication %I would include ql3''s tables', publication),
+      DETAIL = 'A subscriber that lacks these tables stops replicating.',
+      HINT = 'Limit the publication to the application''s tables. Or run the same command on each '
+             'subscriber first, and then repeat it here with --allow-published.';
+  END IF;
+END $$;

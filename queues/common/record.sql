@@ -1,0 +1,132 @@
+-- Deletes the records of finished attempts. Fetches call this now and then, which costs less than
+-- a write at the end of every job. A larger table is scanned less often. Nested loops are disabled
+-- because they take quadratic time when the statistics show too few running jobs.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_prune() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms' SET enable_nestloop = off SET jit = off AS $$
+BEGIN
+  -- After a rename, another role could create a view under the job table's name.
+  IF random() * pg_relation_size('@home@.@records@') < 512 * 1024
+     AND (SELECT pg_get_userbyid(relowner) = current_user
+            FROM pg_class WHERE oid = to_regclass('@table@')) THEN
+    -- EXECUTE plans for today's table sizes. Matching by ctid spares a record renewed meanwhile.
+    EXECUTE $prune$
+      DELETE FROM @home@.@records@
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM @home@.@records@ AS a
+                                WHERE @finished@
+                                  FOR UPDATE SKIP LOCKED))
+    $prune$;
+  END IF;
+EXCEPTION WHEN OTHERS THEN
+  NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- This connection's {application_name, incarnation, host, pid}. The result is cached for the
+-- session, unless the name is a tag that has no incarnation.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_worker() RETURNS text[]
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  worker text[] := ARRAY[current_setting('application_name'), NULL] || @host_and_pid@;
+BEGIN
+  IF worker[1] LIKE 'ql3:%' THEN
+    worker[2] := @home@.@prefix@_incarnation();
+  END IF;
+  PERFORM set_config('@cache@', worker::text, worker[1] LIKE 'ql3:%' AND worker[2] IS NULL);
+  RETURN worker;
+END $$;
+
+-- False if something was added to the records table that could reject one row and not another.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_records_are_plain() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class AS c
+    WHERE oid = '@home@.@records@'::regclass
+      AND relchecks = 0 AND NOT (relhastriggers OR relhasrules OR relforcerowsecurity)
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
+                         AND (indisunique OR indisexclusion OR indexprs IS NOT NULL));
+  RETURN FOUND;
+END $$;
+
+-- Records the worker of a job that was just taken. If that fails, the fetch still succeeds.
+--
+-- An error handler around a write uses a subtransaction ID, and a backend caches only 64. So the
+-- handler covers the first 4 records of a transaction. By then, the transaction holds the locks
+-- that keep both tables as they are, and the same statement runs without a handler.
+--
+-- This runs for every updated row, and a SET clause would double its cost. Every function,
+-- operator and type is therefore qualified, also in the definitions "taken" and "record".
+CREATE OR REPLACE FUNCTION @home@.@prefix@_taken() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+  progress pg_catalog.text;  -- of this transaction: a dot for each record, "proven" or "failed"
+  setting pg_catalog.text;
+  worker pg_catalog.text[];
+  unused pg_catalog.text;    -- an assignment is far cheaper than PERFORM
+BEGIN
+  BEGIN
+    IF (@taken@
+        AND @reparse@) IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
+    progress := coalesce(pg_catalog.current_setting('@cache@_progress', true), '');
+    IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      RETURN NULL;
+    END IF;
+
+    setting := pg_catalog.current_setting('@cache@', true);
+    worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
+    IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
+       IS NOT TRUE THEN
+      worker := @home@.@prefix@_worker();
+    END IF;
+    IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.002 THEN
+      PERFORM @home@.@prefix@_prune();
+    END IF;
+
+    IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
+      setting := pg_catalog.current_setting('lock_timeout');
+      unused := pg_catalog.set_config('lock_timeout', '100ms', true);
+      @record@;
+      unused := pg_catalog.set_config('lock_timeout', setting, true);
+      IF progress OPERATOR(pg_catalog.<>) '...' THEN
+        progress := progress OPERATOR(pg_catalog.||) '.';
+      ELSIF @home@.@prefix@_records_are_plain() THEN
+        progress := 'proven';
+      END IF;
+      unused := pg_catalog.set_config('@cache@_progress', progress, true);
+      RETURN NULL;
+    END IF;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    IF (pg_catalog.current_setting('@cache@_progress', true) OPERATOR(pg_catalog.=) 'failed')
+       IS NOT TRUE THEN
+      RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
+      PERFORM pg_catalog.set_config('@cache@_progress', 'failed', true);
+    END IF;
+    RETURN NULL;
+  END;
+  @record@;
+  RETURN NULL;
+END $$;
+
+-- The trigger names no column, because PostgreSQL would refuse to drop or retype it.
+DROP TRIGGER IF EXISTS ql3_taken ON @table@;
+CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
+  FOR EACH ROW @when@
+  EXECUTE FUNCTION @home@.@prefix@_taken();
+
+-- TRUNCATE ... RESTART IDENTITY reuses job IDs, and a new job must not inherit any record.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_truncated() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  DELETE FROM @home@.@prefix@_deaths;
+  DELETE FROM @home@.@records@;
+  RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
+  RETURN NULL;
+END $$;
+
+DROP TRIGGER IF EXISTS ql3_truncated ON @table@;
+CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
+  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();

@@ -1,0 +1,35 @@
+#include "cli/presets/damage.hpp"
+
+#include <fmt/format.h>
+
+#include "cli/presets/indexes.hpp"
+#include "cli/presets/script.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::presets {
+
+std::string find_damage(Connection& connection, const Queue& queue) {
+  if (queue.installed_revision != queue.preset.revision) return {};
+  try {
+    connection.run(damage_script(queue), std::chrono::seconds(30));
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::not_possible) throw;
+    const std::string& message = error.server().message;
+    return message.substr(0, message.rfind("; repair it with: "));
+  }
+  // The script assumes the present schema, whereas the installed functions name the former one.
+  if (queue.attached_schema != queue.schema) {
+    return fmt::format("the queue has moved from schema \"{}\"", queue.attached_schema);
+  }
+  if (!index_statements(connection, queue).empty()) {
+    return fmt::format("index {} is missing or invalid, so recovery is slow",
+                       queue.preset.index_name);
+  }
+  if (!queue.has_aliases) {
+    return fmt::format("the alias {} or {} is missing; recovery continues", queue.preset.view,
+                       queue.preset.transition);
+  }
+  return {};
+}
+
+}  // namespace ql3::cli::presets

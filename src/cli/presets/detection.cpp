@@ -1,0 +1,222 @@
+// Finds the queues' tables and the installed presets, and pairs them.
+#include <algorithm>
+#include <cctype>
+#include <string_view>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/presets/queue.hpp"
+#include "core/limits.hpp"
+#include "core/names.hpp"
+
+namespace ql3::cli::presets {
+
+namespace {
+
+constexpr auto detection_limit = std::chrono::seconds(30);
+
+// Every operator has an exact match in pg_catalog, so the search path cannot replace it.
+constexpr const char* job_tables_query = R"(
+SELECT n.nspname, pg_catalog.pg_get_userbyid(t.relowner),
+       $2::text[] OPERATOR(pg_catalog.<@) ARRAY(
+         SELECT (c.relname::text || '.' || a.attname::text) COLLATE "default"
+           FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid
+          WHERE c.relnamespace = n.oid AND c.relkind IN ('r', 'p')),
+       EXISTS (SELECT FROM pg_catalog.pg_index AS i
+                 JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
+                WHERE pg_catalog.starts_with(c.relname::text, nullif($3::text, ''))
+                  AND t.oid IN (i.indrelid,
+                                pg_catalog.pg_partition_root(i.indrelid::regclass)::oid)),
+       home.nspname, pg_catalog.pg_get_userbyid(f.proowner), t.oid
+  FROM pg_catalog.pg_class AS t
+  JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace
+  LEFT JOIN pg_catalog.pg_trigger AS g ON g.tgrelid = t.oid AND g.tgname = 'ql3_taken'
+  LEFT JOIN pg_catalog.pg_proc AS f ON f.oid = g.tgfoid
+  LEFT JOIN pg_catalog.pg_namespace AS home ON home.oid = f.pronamespace
+ WHERE t.relname = $1::name AND t.relkind IN ('r', 'p') AND n.nspname::text !~ '^pg_'
+ ORDER BY n.nspname)";
+
+// Transitions ($1) first, then their aliases ($2), which are the transitions of older revisions.
+constexpr const char* transitions_query = R"(
+SELECT n.nspname, f.proname = $2::name, pg_catalog.pg_get_userbyid(f.proowner),
+       pg_catalog.obj_description(f.oid, 'pg_proc'),
+       EXISTS (SELECT FROM pg_catalog.pg_class WHERE relnamespace = n.oid AND relname = $3::name)
+  FROM pg_catalog.pg_proc AS f JOIN pg_catalog.pg_namespace AS n ON n.oid = f.pronamespace
+ WHERE f.proname IN ($1::name, $2::name) AND n.nspname::text !~ '^pg_'
+   AND pg_catalog.oidvectortypes(f.proargtypes)
+       = 'text, text, timestamp with time zone, text, jsonb'
+ ORDER BY 2, 1)";
+
+struct JobTable {
+  Queue queue;
+  std::string trigger_home;  // of the function of its trigger ql3_taken
+  std::string trigger_owner;
+
+  bool is_free() const { return queue.installed_revision == 0; }
+};
+
+struct Installation {
+  Queue queue;               // without a table
+  std::string alias_schema;  // if it is the queue's, the installer may create objects there
+};
+
+std::vector<JobTable> find_job_tables(Connection& connection, const Preset& preset) {
+  std::vector<std::string> columns;
+  columns.reserve(preset.columns.size());
+  for (const std::string& each : preset.columns) columns.push_back(each.substr(0, each.find(':')));
+  const Parameter parameters[] = {preset.table, array_parameter(columns), preset.index_name};
+  const Result rows = connection.query(job_tables_query, parameters, detection_limit);
+  std::vector<JobTable> tables;
+  for (int row = 0; row < rows.rows(); ++row) {
+    Queue queue = assumed_queue(preset, std::string(rows.text(row, 0)));
+    queue.owner = rows.text(row, 1);
+    queue.table_oid = rows.text(row, 6);
+    queue.has_columns = rows.boolean(row, 2);
+    queue.has_index = rows.boolean(row, 3);
+    tables.push_back(
+        {std::move(queue), std::string(rows.text(row, 4)), std::string(rows.text(row, 5))});
+  }
+  return tables;
+}
+
+// `queue.schema` is the function's. Two presets use the same alias, so the comment may be another
+// preset's; the revision then stays 0.
+void read_installation(std::string_view comment, bool is_alias, bool has_table, Queue& queue) {
+  queue.installed_home = queue.attached_schema = queue.schema;
+  try {
+    const auto stored = nlohmann::json::parse(comment);
+    if (stored.at("preset") != queue.preset.name) return;
+    Settings settings;
+    stored.at("kind").get_to(settings.kind);
+    if (!is_kind(settings.kind)) return;
+    if (!stored.at("max_deaths").is_null()) settings.max_deaths = stored["max_deaths"].get<int>();
+    settings.fail_on_death = stored.at("on_death") == "fail";
+    stored.at("trust_pooler").get_to(settings.trust_pooler);
+    settings.own_schema = stored.value("own_schema", false);
+    settings.allow_published = stored.value("allow_published", false);
+    if (settings.own_schema && is_alias) queue.installed_home = own_schema_of(settings.kind);
+    queue.attached_schema = stored.value("schema", queue.schema);
+    if (settings.own_schema && !is_alias) queue.schema = queue.attached_schema;
+    stored.at("revision").get_to(queue.installed_revision);
+    queue.settings = std::move(settings);
+  } catch (const nlohmann::json::exception&) {
+    // Revision 1 wrote no comment.
+    if (is_alias && (has_table || queue.schema == queue.preset.default_schema)) {
+      queue.installed_revision = 1;
+      queue.settings.own_schema = false;
+    }
+  }
+}
+
+std::vector<Installation> find_installations(Connection& connection, const Preset& preset,
+                                             const std::vector<JobTable>& tables) {
+  const Parameter parameters[] = {preset.requeue_name(), preset.transition, preset.view};
+  const Result rows = connection.query(transitions_query, parameters, detection_limit);
+  std::vector<Installation> found;
+  for (int row = 0; row < rows.rows(); ++row) {
+    const std::string schema(rows.text(row, 0));
+    const bool is_alias = rows.boolean(row, 1);
+    const bool has_table = std::ranges::any_of(tables, [&](const JobTable& table) {
+      return table.queue.schema == schema && table.queue.has_columns;
+    });
+    Queue queue = assumed_queue(preset, schema);
+    queue.installer = rows.text(row, 2);
+    read_installation(rows.text(row, 3), is_alias, has_table, queue);
+    if (queue.installed_revision == 0) continue;
+
+    const bool is_current = queue.installed_revision >= first_revision_with_home;
+    auto known = std::ranges::find_if(found, [&](const Installation& each) {
+      return is_alias && each.queue.installer == queue.installer &&
+             (each.queue.schema == schema ||
+              (is_current && each.queue.settings.kind == queue.settings.kind));
+    });
+    if (known == found.end()) {
+      queue.former_schemas = {queue.schema};
+      known = found.insert(found.end(), {std::move(queue), {}});
+    }
+    if (!is_alias) continue;
+    known->queue.former_schemas.push_back(schema);
+    if (schema != known->queue.schema) continue;
+    known->alias_schema = schema;
+    known->queue.has_aliases = is_current && rows.boolean(row, 4);
+  }
+  return found;
+}
+
+void pair_with_table(Queue installed, JobTable& table) {
+  installed.has_aliases = installed.has_aliases && installed.schema == table.queue.schema;
+  installed.schema = table.queue.schema;
+  installed.owner = table.queue.owner;
+  installed.table_oid = table.queue.table_oid;
+  installed.has_columns = table.queue.has_columns;
+  installed.has_index = table.queue.has_index;
+  installed.trusts_installer = installed.installer == table.trigger_owner;
+  table.queue = std::move(installed);
+}
+
+// Any role can write a comment that names a schema, so the table must vouch for the installation.
+bool is_table_in_place(const Installation& installed, const JobTable& table) {
+  const std::string& installer = installed.queue.installer;
+  return table.queue.schema == installed.queue.schema &&
+         (installer == table.queue.owner || installer == table.trigger_owner ||
+          installed.alias_schema == table.queue.schema);
+}
+
+bool has_moved_with_trigger(const Installation& installed, const JobTable& table) {
+  return table.trigger_home == installed.queue.installed_home &&
+         table.trigger_owner == installed.queue.installer;
+}
+
+bool may_be_its_successor(const Installation& installed, const JobTable& table) {
+  return table.queue.has_columns && table.queue.owner == installed.queue.installer;
+}
+
+std::string kind_with_schema(const Queue& queue) {
+  std::string kind = queue.preset.kind + "_";
+  for (const char character : queue.schema) {
+    const auto byte = static_cast<unsigned char>(character);
+    kind += byte < 0x80 && std::isalnum(byte) != 0 ? static_cast<char>(std::tolower(byte)) : '_';
+  }
+  return kind.substr(0, kind_max);
+}
+
+}  // namespace
+
+std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
+  if (preset.is_script) return {};
+  std::vector<JobTable> tables = find_job_tables(connection, preset);
+  std::vector<Installation> unpaired = find_installations(connection, preset, tables);
+  const bool kind_is_taken = std::ranges::any_of(
+      unpaired, [&](const Installation& each) { return each.queue.settings.kind == preset.kind; });
+
+  for (const auto rule : {is_table_in_place, has_moved_with_trigger, may_be_its_successor}) {
+    std::erase_if(unpaired, [&](const Installation& installed) {
+      const auto fits = [&](const JobTable& each) {
+        return each.is_free() && rule(installed, each);
+      };
+      if (std::ranges::count_if(tables, fits) != 1) return false;
+      pair_with_table(installed.queue, *std::ranges::find_if(tables, fits));
+      return true;
+    });
+  }
+
+  std::vector<Queue> found;
+  for (JobTable& table : tables) {
+    if (kind_is_taken && table.is_free()) table.queue.settings.kind = kind_with_schema(table.queue);
+    found.push_back(std::move(table.queue));
+  }
+  for (Installation& each : unpaired) found.push_back(std::move(each.queue));
+  return found;
+}
+
+std::vector<Queue> detect_queues(Connection& connection) {
+  std::vector<Queue> all;
+  for (const std::string& name : preset_names()) {
+    const std::vector<Queue> found = detect_queues(connection, load_preset(name));
+    all.insert(all.end(), found.begin(), found.end());
+  }
+  return all;
+}
+
+}  // namespace ql3::cli::presets

@@ -1,0 +1,18 @@
+// Decides whether a preset's objects get a schema of their own.
+#pragma once
+
+#include <string>
+
+#include "cli/presets/queue.hpp"
+#include "client/connection.hpp"
+
+namespace ql3::cli::presets {
+
+// Sets `queue.settings.own_schema` for an attach without --objects. Returns the reason if that
+// puts the objects in the queue's schema for the first time, or else "".
+std::string choose_home(Connection& connection, Queue& queue);
+
+// Whether an attach would create or move a table, which a subscriber then lacks.
+bool adds_tables(Connection& connection, const Queue& queue);
+
+}  // namespace ql3::cli::presets
