@@ -72,9 +72,11 @@ void Presence::send(bool stopped) {
     try {
       for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
     } catch (const StoreError& error) {
-      // Detaching a queue drops its tables. If that cost the other kinds their heartbeat, a
-      // container of the same name would take this one for ended.
-      if (error.code() != StoreCode::not_ready) throw;
+      // Detaching a queue deletes its registration, and the last one takes the tables with it. If
+      // that cost the other kinds their heartbeat, a container of the same name would take this one
+      // for ended.
+      constexpr char foreign_key_violation[] = "23503";
+      if (error.code() != StoreCode::not_ready && error.sqlstate() != foreign_key_violation) throw;
       const std::lock_guard lock(mutex_);
       detached_at_[duty.kind] = sent;
     }
