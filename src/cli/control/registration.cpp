@@ -40,7 +40,8 @@ constexpr const char* shared_remove_script =
 constexpr const char* shared_homes_query = R"(
 WITH objects AS (
   SELECT relnamespace AS home, relname AS name, relowner AS owner, NULL AS body FROM pg_class
-   WHERE relkind = 'r' AND relname ~ '^ql3_watch_(sources|holds|sightings|presence|reports|history|events)$'
+   WHERE relkind = 'r'
+     AND relname ~ '^ql3_watch_(sources|holds|sightings|presence|reports|history|events)$'
       OR relkind = 'v' AND relname = 'ql3_watch_audit'
   UNION ALL
   SELECT pronamespace, proname, proowner, prosrc FROM pg_proc

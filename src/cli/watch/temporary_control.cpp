@@ -46,7 +46,7 @@ TemporaryControl::Directory::Directory() {
   const std::filesystem::path parent =
       std::filesystem::absolute(chosen != nullptr && *chosen != '\0' ? chosen : "/tmp");
   remove_abandoned_directories(parent);
-  std::string name = (parent / temporary_prefix).string() + "XXXXXX";
+  std::string name = (parent / temporary_prefix).string() + std::string(6, 'X');
   if (mkdtemp(name.data()) == nullptr) {
     throw std::invalid_argument(
         fmt::format("cannot create a temporary server in {}: {}; set TMPDIR to another directory",

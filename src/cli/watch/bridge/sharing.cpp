@@ -25,8 +25,8 @@ constexpr const char* publish_report_script = R"(
 DELETE FROM {table} WHERE ctid = ANY (ARRAY(
   SELECT ctid FROM {table} WHERE seen_at < now() - interval '1 hour' FOR UPDATE SKIP LOCKED));
 INSERT INTO {table} AS r
-SELECT '{kind}', {watcher}, now(), {stopped}, checked, checked + {valid} * interval '1 s', {version},
-       {results}::jsonb
+SELECT '{kind}', {watcher}, now(), {stopped}, checked, checked + {valid} * interval '1 s',
+       {version}, {results}::jsonb
   FROM (SELECT now() - {age} * interval '1 ms') AS results (checked)
     ON CONFLICT (kind, watcher) DO UPDATE
    SET seen_at = excluded.seen_at, stopped = excluded.stopped, checked_at = excluded.checked_at,
@@ -56,7 +56,7 @@ std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
   return fmt::format(
       fmt::runtime(publish_report_script), fmt::arg("table", source_.schema + ".ql3_watch_reports"),
       fmt::arg("kind", source_.kind), fmt::arg("watcher", presets::sql_literal(self_.name)),
-      fmt::arg("stopped", stopped || !found.failures.empty()), fmt::arg("age", age),
+      fmt::arg("stopped", stopped || !is_readable_), fmt::arg("age", age),
       fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
       fmt::arg("results", sends_results ? presets::sql_literal(findings_.results_json(source_.kind))
                                         : "NULL"));
@@ -77,6 +77,7 @@ void Sharing::exchange(const std::string& requested) {
     const Result shared =
         queue_.call(source_, publication(found, false) + fill_script(read_shared_query, values));
     published_ = found;
+    was_readable_ = is_readable_;
     // A crash or failover of the queue's server empties the unlogged table.
     results_are_stored_ = shared.boolean(0, 4);
     is_checked_elsewhere_ = shared.boolean(0, 3);
@@ -100,7 +101,7 @@ void Sharing::exchange_if_due() {
   const Findings::Summary found = findings_.summary(source_.kind);
   const bool has_news = found.checked != published_.checked ||
                         found.has_claimed != published_.has_claimed ||
-                        found.failures != published_.failures;
+                        is_readable_ != was_readable_;
   const Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
   if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();
 }

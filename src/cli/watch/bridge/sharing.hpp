@@ -26,6 +26,7 @@ class Sharing {
   void exchange(const std::string& requested = "{}");
   void exchange_if_due();
   void announce_stop();
+  void set_readable(bool is_readable) { is_readable_ = is_readable; }
 
   // Whether other watchers are running, and all of them use a custom probe.
   bool is_checked_elsewhere() const { return is_checked_elsewhere_; }
@@ -41,6 +42,8 @@ class Sharing {
 
   std::optional<Clock::Time> exchanged_;
   Findings::Summary published_;
+  bool is_readable_ = true;
+  bool was_readable_ = true;  // at the last exchange
   bool results_are_stored_ = false;
   std::string loaded_versions_ = "{}";
   std::string loaded_entry_ = "NULL";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <limits>
 #include <stdexcept>
 #include <utility>
 
@@ -127,18 +128,29 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
     kind.sharing.exchange_if_due();
   }
   pull(kind);
+  repeat_holds(source, holds);
   control(R"(
       WITH served AS (
-        UPDATE ql3_watch.requests SET served = true WHERE kind = $1 AND request = ANY ($3)
+        UPDATE ql3_watch.requests SET served = true WHERE kind = $1 AND request = ANY ($2)
       ), expired AS (
         DELETE FROM ql3_watch.requests
          WHERE kind = $1 AND served AND made_at < pg_catalog.now() - interval '5 min')
-      SELECT ql3_watch.repeat_holds($1, $2))",
-          {source.kind, holds, requests.optional_text(0, 0)});
+      SELECT 1)",
+          {source.kind, requests.optional_text(0, 0)});
 
   if (!std::exchange(kind.failure, {}).empty()) {
     log::info("{}: the queue is readable again", source.kind);
     log::forget_repeats();
+    kind.sharing.set_readable(true);
+  }
+}
+
+// One call repeats only some, and a command on a temporary server must see them all.
+void Synchronizer::repeat_holds(const Source& source, const std::string& holds) {
+  for (std::int64_t before = std::numeric_limits<std::int64_t>::max();;) {
+    const std::int64_t left =
+        control("SELECT ql3_watch.repeat_holds($1, $2)", {source.kind, holds}).integer(0, 0);
+    if (left == 0 || left >= std::exchange(before, left)) return;
   }
 }
 
@@ -230,6 +242,7 @@ Result Synchronizer::call_shared(Tracked& kind, const std::string& script) {
 
 void Synchronizer::report_failure(Tracked& kind, const std::string& reason) {
   kind.due = std::max(kind.due, BootClock::now() + pull_pause_min);
+  kind.sharing.set_readable(false);
   if (std::exchange(kind.failure, reason) != reason) {
     log::error("{}: cannot read the queue: {}", kind.source.kind, reason);
   }

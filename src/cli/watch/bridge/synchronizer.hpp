@@ -49,6 +49,7 @@ class Synchronizer {
   Result control(const char* statement, const std::vector<Parameter>& parameters);
   void step() noexcept;
   void synchronize_if_due(Tracked& kind);
+  void repeat_holds(const Source& source, const std::string& holds);
   void pull(Tracked& kind);
   std::string exchange_holds(Tracked& kind);
   Result call_shared(Tracked& kind, const std::string& script);

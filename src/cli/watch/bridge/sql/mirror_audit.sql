@@ -47,8 +47,9 @@ BEGIN
     FROM jsonb_array_elements(verdicts) AS v, LATERAL (SELECT v ->> 'id') AS taken (id);
 END $$;
 
--- Calls merge_holds(), and keeps the events that this causes out of the shared log.
-CREATE OR REPLACE FUNCTION ql3_watch.repeat_holds(job_kind text, shared jsonb) RETURNS void
+-- Calls merge_holds(), and keeps the events that this causes out of the shared log. Returns the
+-- number of holds that are left for the next call.
+CREATE OR REPLACE FUNCTION ql3_watch.repeat_holds(job_kind text, shared jsonb) RETURNS bigint
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   began constant timestamptz := clock_timestamp();
@@ -61,4 +62,6 @@ BEGIN
    WHERE event_id > coalesce(sent, 0) AND kind = job_kind AND at >= began AND actor = session_user
      AND reason IN (shared -> coalesce(id, '') ->> 'reason', 'released in the queue''s database')
       ON CONFLICT DO NOTHING;
+  RETURN count(*) FROM jsonb_each(shared)
+   WHERE (value ->> 'token')::uuid NOT IN (SELECT token FROM ql3_watch.holds WHERE kind = job_kind);
 END $$;
