@@ -14,9 +14,19 @@ constexpr const char* remote_time_format = R"('YYYY-MM-DD"T"HH24:MI:SS.US"Z"')";
 
 }  // namespace
 
+// A survey of any kind may begin with this read.
 DatabaseTime Bridge::read_clock() {
-  return measure_database_time(
-      [this](const char* statement) { return queue_.call({}, statement); });
+  try {
+    const DatabaseTime time =
+        measure_database_time([this](const char* statement) { return queue_.call({}, statement); });
+    for (const auto& [kind, source] : sources_) findings_.note_success(kind, Findings::Read::clock);
+    return time;
+  } catch (const StoreError& error) {
+    for (const auto& [kind, source] : sources_) {
+      findings_.note_failure(kind, Findings::Read::clock, failure_reason(error));
+    }
+    throw;
+  }
 }
 
 SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& from) {

@@ -15,7 +15,7 @@ namespace ql3::cli::watch {
 class Findings {
  public:
   // The supervisor's reads of the queue. Each can fail while the others work.
-  enum class Read { workers, jobs, claimed_jobs };
+  enum class Read { clock, workers, jobs, claimed_jobs };
 
   struct Summary {
     bool has_claimed = false;  // its first pass has begun
