@@ -53,8 +53,9 @@ const Command bench_command(
     [](CLI::App& app) -> Run {
       const auto arguments = std::make_shared<std::vector<std::string>>();
       for (const auto& [name, description] : benchmark_options) {
-        const auto forward = [arguments, option = std::string(name)](const std::string& value) {
-          arguments->push_back(option + "=" + value);
+        const auto forward = [arguments,
+                              option = std::string(name) + "="](const std::string& value) {
+          arguments->push_back(option + value);
         };
         app.add_option_function<std::string>(name, forward, description)->take_last();
       }

@@ -62,7 +62,7 @@ void require_probes(const std::vector<Source>& sources) {
 
 // The name in the shared logs. Several watchers may have the same --owner.
 std::string watcher_name(const SuperviseOptions& options) {
-  const std::string unique = default_owner();
+  std::string unique = default_owner();
   if (!options.owner) return unique;
   const std::string suffix = unique.substr(unique.rfind(':'));
   return options.owner->substr(0, owner_max - suffix.size()) + suffix;
@@ -177,6 +177,7 @@ int watch_queues(WatchOptions options) {
   const auto [bridged, sources] = options.wait ? wait_for_queues(options) : find_queues(options);
   if (sources.empty()) return done;
   std::vector<std::string> kinds;
+  kinds.reserve(sources.size());
   for (const SourceName& source : sources) kinds.push_back(source.kind);
   for (const std::string& kind : supervising.kinds) {
     if (std::find(kinds.begin(), kinds.end(), kind) != kinds.end()) continue;

@@ -30,6 +30,7 @@ inline std::vector<Row> fetch(Connection& connection, const std::string& stateme
                               const std::vector<Parameter>& parameters = {}) {
   const Result result = connection.query(statement.c_str(), parameters, statement_limit);
   std::vector<Row> rows;
+  rows.reserve(result.rows());
   for (int row = 0; row < result.rows(); ++row) rows.emplace_back(result, row);
   return rows;
 }

@@ -65,6 +65,7 @@ TemporaryControl::TemporaryControl(const ConnectionOptions& queue,
     : server_(directory_.path, PrivateServer::Lifetime::temporary) {
   const std::vector<Source> sources = describe_sources(queue, names);
   std::vector<std::string> kinds;
+  kinds.reserve(sources.size());
   for (const Source& source : sources) kinds.push_back(source.kind);
   server_.open(kinds);
   const ConnectionOptions control = connection_to({address().dsn()});

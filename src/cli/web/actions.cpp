@@ -161,6 +161,7 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
   const std::string kind = visit.fields.require("kind");
   const std::vector<oncall::Job> jobs = selected_jobs(visit.fields);
   std::vector<std::string> ids;
+  ids.reserve(jobs.size());
   for (const oncall::Job& job : jobs) ids.push_back(job.id);
   watch::WatcherRequest request(visit.connection, kind, ids);
   request.wait();

@@ -34,6 +34,7 @@ std::string select_claimed(std::string_view call) { return claimed_columns + std
 
 std::vector<ClaimedTarget> read_claimed(const Result& result) {
   std::vector<ClaimedTarget> page;
+  page.reserve(result.rows());
   for (int row = 0; row < result.rows(); ++row) {
     page.push_back({{std::string(result.text(row, 0)), std::string(result.text(row, 1)),
                      result.optional_text(row, 2), result.optional_text(row, 3),

@@ -151,6 +151,7 @@ std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Prese
                   sources_.at(duty.kind).schema + ".ql3_watch_presence", duty.kind,
                   presets::sql_literal(owner), presets::sql_literal(duty.place)));
   std::vector<std::string> places;
+  places.reserve(rows.rows());
   for (int row = 0; row < rows.rows(); ++row) places.emplace_back(rows.text(row, 0));
   return places;
 }

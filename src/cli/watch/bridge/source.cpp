@@ -171,6 +171,7 @@ std::vector<Source> describe_sources(const ConnectionOptions& queue,
   catalog.drop();
   Remote remote(queue);
   std::vector<Source> sources;
+  sources.reserve(names.size());
   for (const SourceName& name : names) sources.push_back(describe_source(remote, name));
   return sources;
 }

@@ -117,10 +117,12 @@ std::vector<std::string> passwd_substitute(const std::filesystem::path& state) {
 pid_t start_server_program(std::vector<std::string> command, int input, int output,
                            std::vector<std::string> variables) {
   std::vector<char*> arguments;
+  arguments.reserve(command.size() + 1);
   for (std::string& word : command) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   variables.emplace_back("TZ=GMT");
   std::vector<char*> environment;
+  environment.reserve(variables.size() + 1);
   for (std::string& variable : variables) environment.push_back(variable.data());
   environment.push_back(nullptr);
   const ServerAccount account = server_account();
