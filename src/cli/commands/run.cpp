@@ -68,7 +68,14 @@ int wrap_worker(const WrapperOptions& options) {
   launch.environment["PGAPPNAME"] = name;
   for (const std::string& variable : options.url_variables) {
     const char* const url = std::getenv(variable.c_str());
-    if (const auto tagged = wrapper::tagged_url(url == nullptr ? "" : url, name)) {
+    if (url != nullptr && wrapper::url_rejects_tag(url)) {
+      log::warn(
+          "--tag-url: {} is unchanged, because SQLAlchemy with asyncpg takes no name from a URL; "
+          "pass "
+          "connect_args={{\"server_settings\": {{\"application_name\": "
+          "os.environ.get(\"PGAPPNAME\", \"\")}}}}",
+          variable);
+    } else if (const auto tagged = wrapper::tagged_url(url == nullptr ? "" : url, name)) {
       launch.environment[variable] = *tagged;
     } else {
       log::warn("the worker may be unprotected: --tag-url: environment variable {} {}", variable,

@@ -7,8 +7,13 @@
 
 namespace ql3::cli::wrapper {
 
+bool url_rejects_tag(std::string_view url) {
+  return url.substr(0, url.find("://")).ends_with("+asyncpg");
+}
+
 std::optional<std::string> tagged_url(std::string_view url, std::string_view name) {
-  constexpr std::string_view key = "application_name=";
+  const bool is_jdbc = url.starts_with("jdbc:");
+  const std::string_view key = is_jdbc ? "ApplicationName=" : "application_name=";
   const std::size_t scheme_end = url.find("://");
   if (scheme_end == std::string_view::npos || url.find_first_of("= ") < scheme_end) {
     return std::nullopt;
@@ -30,6 +35,10 @@ std::optional<std::string> tagged_url(std::string_view url, std::string_view nam
     separator = std::min(url.find('&', begin), url.size());
     const std::string_view parameter = url.substr(begin, separator - begin);
     if (!parameter.empty() && !parameter.starts_with(key)) tagged += fmt::format("&{}", parameter);
+  }
+  // Without this, older pgjdbc releases set the name after connecting, as a pooler would.
+  if (is_jdbc && tagged.find("&assumeMinServerVersion=") == std::string::npos) {
+    tagged += "&assumeMinServerVersion=13";
   }
   return tagged;
 }

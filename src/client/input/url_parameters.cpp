@@ -43,7 +43,7 @@ constexpr std::string_view application_only_parameters[] = {
     "query_timeout", "uselibpqcompat", "connectionTimeoutMillis", "idleTimeoutMillis",
     // JDBC
     "currentSchema", "loginTimeout", "tcpKeepAlive", "reWriteBatchedInserts", "stringtype",
-    "defaultRowFetchSize", "preferQueryMode",
+    "defaultRowFetchSize", "preferQueryMode", "assumeMinServerVersion",
     // Doctrine
     "serverVersion", "charset",
     // Supabase's integration with Vercel, and its recipe for @vercel/postgres
