@@ -58,8 +58,8 @@ class SourceSetup {
   }
 
   std::optional<SourceName> registration_of(const std::string& kind) {
-    for (SourceName& source : registered()) {
-      if (source.kind == kind) return std::move(source);
+    for (const SourceName& source : registered()) {
+      if (source.kind == kind) return source;
     }
     return std::nullopt;
   }

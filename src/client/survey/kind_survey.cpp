@@ -203,13 +203,13 @@ void KindSurvey::sort_jobs(const std::string& identity, std::vector<SurveyedJob>
     SurveyedJob& job = jobs[at];
     const WorkerState state = all_dead ? WorkerState::dead : worker_state_of(answers.at(at));
     if (!all_dead) mixture.add(job.started, answers[at]);
-    if (state == WorkerState::dead && job.claimable != Claimable::no) {
-      // Even during a backoff: the job of a lost node has been unknown for long when the node is
-      // tainted. A job that is parked, paused or claimed by another supervisor is left alone.
-      found.urgent.push_back(std::move(job));
-    } else if (state == WorkerState::alive && job.claimable == Claimable::early) {
-      // After an outage of the Kubernetes API or a lapsed lease. The claim resets the failure
-      // count, which would otherwise bring the job closer to being parked.
+    // Even during a backoff: the job of a lost node has been unknown for long when the node is
+    // tainted. A job that is parked, paused or claimed by another supervisor is left alone.
+    const bool is_lost = state == WorkerState::dead && job.claimable != Claimable::no;
+    // After an outage of the Kubernetes API or a lapsed lease. The claim resets the failure
+    // count, which would otherwise bring the job closer to being parked.
+    const bool is_alive_again = state == WorkerState::alive && job.claimable == Claimable::early;
+    if (is_lost || is_alive_again) {
       found.urgent.push_back(std::move(job));
     } else if (state == WorkerState::unknown && job.claimable == Claimable::now &&
                is_past_patience(worker, now) && job.started <= worker.listed_before &&
