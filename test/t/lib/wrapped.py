@@ -105,6 +105,9 @@ class Wrapped(Logged):
         self.expect("tag=ql3:")
         self.tag = self.output().partition("tag=")[2][:20]
 
+    def freeze_has_ended(self):
+        return self.poll() is not None or "resuming" in self.output().rpartition("freezing the worker")[2]
+
 
 def dsn_of(server, user="postgres", database="postgres"):
     return f"host={getattr(server, 'host', '127.0.0.1')} port={server.port} user={user} dbname={database}"
