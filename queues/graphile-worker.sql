@@ -6,7 +6,8 @@
 -- Schema: graphile_worker
 -- Table: _private_jobs
 -- Columns: _private_jobs id:integer locked_at:timestamptz locked_by:text attempts:integer
--- Columns: _private_jobs max_attempts:integer created_at run_at last_error job_queue_id
+-- Columns: _private_jobs max_attempts:integer created_at run_at last_error job_queue_id task_id
+-- Columns: _private_tasks id identifier
 -- Columns: _private_job_queues id locked_at locked_by
 -- Records: ql3_graphile_worker_connections
 -- View: ql3_lost
@@ -59,6 +60,9 @@ AND NOT EXISTS (SELECT FROM @table@ WHERE locked_at IS NOT NULL AND locked_by = 
 -- Define: taken_at
 j.locked_at
 
+-- Define: later_columns
+, incarnation_host text, job_kind text
+
 -- Define: source_columns
 id bigint, run_id smallint, status text, created_at timestamptz, lost_at timestamptz,
   host text, pid integer, started_at timestamptz, worker_name text
@@ -75,7 +79,9 @@ SELECT j.id::bigint,
        w.pid,
        greatest(j.locked_at, w.registered_at),
        NULL::text,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host,
+       (SELECT t.identifier::text FROM @schema@._private_tasks AS t WHERE t.id = j.task_id)
   FROM @table@ AS j
  CROSS JOIN LATERAL (
          SELECT j.locked_by LIKE 'pool-%' OR j.locked_by LIKE 'otpool-%'
@@ -157,6 +163,8 @@ END $$;
 
 -- Include: source
 
+-- Include: stops
+
 -- Unlocks the job and its named queue. A job has failed for good when it has no attempts left;
 -- graphile-worker's permanently_fail_jobs() marks it in the same way.
 CREATE OR REPLACE FUNCTION @transition@(
@@ -164,6 +172,7 @@ CREATE OR REPLACE FUNCTION @transition@(
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   job record;
+  stop text;
   death record;
 BEGIN
   SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
@@ -175,12 +184,15 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @home@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts);
+  stop := @stop_effect@;
+  death := @home@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts, stop);
   IF death.deaths > 1 THEN
     job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';
   END IF;
   IF death.failed THEN
     job.attempts := greatest(job.attempts, job.max_attempts);
+  ELSIF death.deaths = 0 THEN
+    UPDATE @table@ SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
   END IF;
 
   UPDATE @table@
@@ -197,6 +209,9 @@ BEGIN
   END IF;
   -- The random number keeps PostgreSQL from merging the notifications of one transaction.
   PERFORM pg_notify('jobs:insert', format('{"r": %s, "count": 1}', random()));
+  IF stop IS NOT NULL OR death.failed THEN
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
+  END IF;
   RETURN true;
 END $$;
 

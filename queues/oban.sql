@@ -47,6 +47,9 @@ NOT EXISTS (SELECT FROM @table@ AS j
              WHERE j.id = a.job_id AND j.attempted_at AT TIME ZONE 'UTC' = a.attempted_at
                AND j.state = 'executing')
 
+-- Define: later_columns
+, incarnation_host text
+
 -- Define: source_columns
 id bigint, run_id integer, status text, created_at timestamptz, lost_at timestamptz,
   started_at timestamptz, job_kind text, host text, pid integer, worker_name text
@@ -65,7 +68,8 @@ SELECT j.id::bigint,
        END,
        CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
        w.name,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host
   FROM @table@ AS j
  CROSS JOIN LATERAL (SELECT j.attempted_by[1]::text) AS w (name)
  CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
@@ -93,6 +97,8 @@ CREATE TABLE IF NOT EXISTS @home@.@records@ (
 
 -- Include: source
 
+-- Include: stops
+
 -- Requeues or discards the job as the Lifeline plugin does, with backoff from the second death.
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
@@ -102,6 +108,7 @@ DECLARE
   queue constant text := 'default';  -- for a table without this column
   utc_now constant timestamp := now() AT TIME ZONE 'UTC';
   job record;
+  stop text;
   death record;
   exponent integer;
 BEGIN
@@ -114,11 +121,16 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts);
+  stop := @stop_effect@;
+  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts, stop);
 
   IF death.failed THEN
     UPDATE @table@ SET state = 'discarded', discarded_at = utc_now WHERE id = job.id;
-  ELSIF death.deaths = 1 THEN
+  ELSIF death.deaths <= 1 THEN
+    IF death.deaths = 0 THEN
+      UPDATE @table@ SET max_attempts = max_attempts + 1  -- as a snooze does
+       WHERE id = job.id AND max_attempts < 32767;
+    END IF;
     UPDATE @table@ SET state = 'available' WHERE id = job.id;
     -- Idle nodes fetch only when notified, and the leader that notifies them may be the dead node.
     PERFORM pg_notify(channel, jsonb_build_object('queue', job.queue)::text)
@@ -130,6 +142,9 @@ BEGIN
        SET state = 'retryable',
            scheduled_at = utc_now + (15 + 2 ^ exponent) * (1 + random() / 10) * interval '1 second'
      WHERE id = job.id;
+  END IF;
+  IF stop IS NOT NULL OR death.failed THEN
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
   END IF;
   RETURN true;
 END $$;

@@ -71,6 +71,9 @@ j.state = 'active' AND num_nonnulls(j.started_on) > 0
 NOT EXISTS (SELECT FROM @table@ AS j
              WHERE j.id = a.job_id AND j.started_on = a.started_on AND @is_active@)
 
+-- Define: later_columns
+, incarnation_host text
+
 -- Define: source_columns
 id uuid, run_id integer, status text, created_at timestamptz, lost_at timestamptz,
   host text, pid integer, started_at timestamptz, queue text, worker_name text
@@ -88,7 +91,8 @@ SELECT j.id,
        j.started_on,
        j.name::text,
        NULL::text,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host
   FROM @table@ AS j
   LEFT JOIN @home@.@records@ AS a
          ON a.job_id = j.id AND a.started_on = j.started_on AND a.queue = j.name
@@ -164,6 +168,8 @@ SELECT j.id, j.started_on, j.name, w.host, w.pid
 
 -- Include: source
 
+-- Include: stops
+
 -- Copies a failed job to its dead letter queue, with the columns that the installed release sets.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_dead_letter(job jsonb, schema_version integer)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -233,6 +239,7 @@ DECLARE
     'value', jsonb_build_object('message', 'worker died', 'evidence', evidence));
   job record;
   failed_job jsonb;
+  stop text;
   death record;
   backoff double precision;
   retry_at timestamptz := now();
@@ -249,8 +256,9 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
+  stop := @stop_effect@;
   death := @home@.@prefix@_count_death(judged_id || '/' || job.name,
-                                         job.retry_count >= job.retry_limit);
+                                         job.retry_count >= job.retry_limit, stop);
 
   IF death.deaths > 1 AND job.retry_backoff THEN
     backoff := greatest(job.retry_delay, 1) * 2 ^ least(job.retry_count, 15) * (1 + random());
@@ -262,6 +270,10 @@ BEGIN
   IF NOT death.failed THEN
     job.keep_until := greatest(job.keep_until, retry_at + (job.keep_until - job.start_after));
     BEGIN
+      IF death.deaths = 0 THEN
+        UPDATE @table@ AS j SET retry_limit = retry_limit + 1
+         WHERE name = job.name AND id = job.id AND retry_limit < 2147483647;
+      END IF;
       IF job.heartbeat_on IS NULL THEN
         UPDATE @table@ AS j
            SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until
@@ -279,6 +291,9 @@ BEGIN
                           job.name)
            FROM unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling;
       END IF;
+      IF stop IS NOT NULL THEN
+        PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, true);
+      END IF;
       RETURN true;
     EXCEPTION WHEN unique_violation THEN
       NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
@@ -293,6 +308,7 @@ BEGIN
    WHERE name = job.name AND id = job.id
   RETURNING to_jsonb(j.*) INTO failed_job;
   PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
+  PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, false);
   RETURN true;
 END $$;
 

@@ -71,6 +71,9 @@ NOT EXISTS (SELECT FROM @table@ AS j WHERE j.id = a.job_id AND j.status = 'doing
                            WHERE proname = wanted AND nspname = @schema_name@)
         LIMIT 1)
 
+-- Define: later_columns
+, incarnation_host text
+
 -- Define: source_columns
 id bigint, run_id integer, status text, created_at timestamptz, lost_at timestamptz,
   task_name varchar, started_at timestamptz, host text, pid integer, worker_name text
@@ -87,7 +90,8 @@ SELECT j.id::bigint,
        a.host,
        a.pid,
        a.host || ':' || a.pid::text,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host
   FROM @table@ AS j
   LEFT JOIN @home@.@records@ AS a ON a.job_id = j.id AND (@is_current@) IS TRUE
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
@@ -139,6 +143,8 @@ END $$;
 
 -- Include: source
 
+-- Include: stops
+
 -- Retries or fails the job through Procrastinate's own functions, which honor an abort request and
 -- log the events. The delay is 10 seconds after the second death, and doubles up to an hour.
 CREATE OR REPLACE FUNCTION @transition@(
@@ -147,13 +153,17 @@ RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
   queue_name constant text := 'default';  -- for a table without this column
+  abort_requested constant boolean := false;  -- likewise
   job record;
+  stop text;
   death record;
   must_fail boolean;
   retry_at timestamptz := now();
   wake_up text;
 BEGIN
-  SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text INTO job
+  SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text,
+         abort_requested::boolean
+    INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND status = 'doing' AND attempts = judged_run::integer
      FOR UPDATE;
@@ -164,7 +174,8 @@ BEGIN
        @attached_at@) THEN
     RETURN false;
   END IF;
-  death := @home@.@prefix@_count_death(judged_id, false);
+  stop := @stop_effect@;
+  death := @home@.@prefix@_count_death(judged_id, false, stop);
   must_fail := death.failed;
   IF death.deaths > 1 THEN
     retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second';
@@ -192,6 +203,16 @@ BEGIN
   IF must_fail THEN
     PERFORM @schema@.procrastinate_finish_job_v1(
       job.id, 'failed'::@schema@.procrastinate_job_status, false);
+  END IF;
+
+  IF stop IS NOT NULL OR must_fail OR job.abort_requested THEN
+    must_fail := must_fail OR job.abort_requested IS TRUE;
+    -- A task's retry strategy counts attempts. The record must not match the next attempt.
+    IF death.deaths = 0 AND NOT must_fail THEN
+      UPDATE @table@ SET attempts = job.attempts WHERE id = job.id;
+      DELETE FROM @home@.@records@ WHERE job_id = job.id;
+    END IF;
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
   RETURN true;
 END $$;

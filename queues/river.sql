@@ -45,6 +45,9 @@ NOT EXISTS (SELECT FROM @table@ AS j
              WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
                AND j.state = 'running' AND j.finalized_at IS NULL)
 
+-- Define: later_columns
+, incarnation_host text
+
 -- Define: source_columns
 id bigint, run_id smallint, status text, created_at timestamptz, lost_at timestamptz,
   started_at timestamptz, job_kind text, host text, pid integer, worker_name text
@@ -66,7 +69,8 @@ SELECT j.id::bigint,
        END,
        CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
        w.name,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host
   FROM @table@ AS j
  CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]::text) AS w (name)
  CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
@@ -92,6 +96,8 @@ ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS taken_at timestamptz;
 
 -- Include: source
 
+-- Include: stops
+
 -- Cancels, discards or retries the job as River's JobRescuer does.
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
@@ -101,6 +107,7 @@ DECLARE
   queue constant text := 'default';  -- for a table without this column
   channel constant text := (parse_ident('@schema@.river_job'))[1] || '.river_insert';
   job record;
+  stop text;
   death @home@.@prefix@_deaths;
 BEGIN
   SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
@@ -113,16 +120,22 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts);
+  stop := @stop_effect@;
+  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts, stop);
 
-  job.errors := array_append(job.errors, jsonb_build_object(
-    'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
-  job.metadata := job.metadata
-    || CASE WHEN jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number'
-            THEN jsonb_build_object('river:rescue_count',
-                                    (job.metadata ->> 'river:rescue_count')::numeric + 1)
-            ELSE '{"river:rescue_count": 1}'
-       END;
+  -- River's backoff grows with the number of errors, so a spared job gets none.
+  IF death.deaths = 0 AND NOT death.failed THEN
+    UPDATE @table@ SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
+  ELSE
+    job.errors := array_append(job.errors, jsonb_build_object(
+      'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
+    job.metadata := job.metadata
+      || CASE WHEN jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number'
+              THEN jsonb_build_object('river:rescue_count',
+                                      (job.metadata ->> 'river:rescue_count')::numeric + 1)
+              ELSE '{"river:rescue_count": 1}'
+         END;
+  END IF;
 
   IF job.metadata ->> 'cancel_attempted_at' IS NOT NULL THEN
     job.state := 'cancelled';
@@ -130,7 +143,7 @@ BEGIN
   ELSIF death.failed THEN
     job.state := 'discarded';
     job.finalized_at := now();
-  ELSIF death.deaths = 1 THEN
+  ELSIF death.deaths <= 1 THEN
     job.state := 'available';
     job.scheduled_at := now();
     -- PostgreSQL rejects a longer channel name, so River cannot be listening on one.
@@ -153,6 +166,10 @@ BEGIN
          errors = job.errors,
          metadata = job.metadata
    WHERE id = job.id;
+  IF stop IS NOT NULL OR job.finalized_at IS NOT NULL THEN
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
+                                         job.finalized_at IS NULL);
+  END IF;
   RETURN true;
 END $$;
 

@@ -57,6 +57,9 @@ coalesce(a.listed_at, @attached_at@)
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)
 
+-- Define: later_columns
+, incarnation_host text, job_kind text
+
 -- Define: source_columns
 id bigint, run_id bigint, status text, created_at timestamptz, lost_at timestamptz,
   host varchar, pid integer, started_at timestamptz, worker_name text
@@ -74,7 +77,10 @@ SELECT c.job_id::bigint,
        CASE WHEN a.claim_id IS NOT NULL THEN p.pid::integer END,
        @listed_at@,
        NULL::text,
-       @incarnation_columns@
+       @incarnation_columns@,
+       i.incarnation_host,
+       (SELECT (SELECT class_name::text FROM @schema@.solid_queue_jobs WHERE id = c.job_id)
+          FROM (SELECT NULL::text AS class_name) AS if_the_table_has_none)
   FROM @table@ AS c
   LEFT JOIN @home@.@records@ AS a ON @is_current@
   LEFT JOIN @schema@.solid_queue_processes AS p ON p.id = c.process_id
@@ -108,6 +114,8 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
 -- Include: record
 
 -- Include: source
+
+-- Include: stops
 
 -- Passes a concurrency slot to the next blocked job, or frees it. The limit is in Ruby, so only a
 -- semaphore at zero is known to be below it.
@@ -147,9 +155,11 @@ RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   claim record;
   job record;
+  stop text;
   death record;
   app_now timestamp;
 BEGIN
+  stop := @stop_effect@;
   DELETE FROM @table@ AS c
    WHERE c.job_id = judged_id::bigint AND c.id = judged_run::bigint
      AND judged_lost_at = coalesce(
@@ -162,7 +172,10 @@ BEGIN
   END IF;
   SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
     FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
-  death := @home@.@prefix@_count_death(judged_id, false);
+  death := @home@.@prefix@_count_death(judged_id, false, stop);
+  IF stop IS NOT NULL OR death.failed THEN
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
+  END IF;
 
   -- The current time in the application's zone. Zone offsets are multiples of 15 minutes.
   app_now := (now() AT TIME ZONE 'UTC') + interval '15 minutes' * coalesce(
@@ -176,7 +189,7 @@ BEGIN
                                'backtrace', '[]'::jsonb)::text,
             app_now)
         ON CONFLICT DO NOTHING;
-  ELSIF death.deaths = 1 THEN
+  ELSIF death.deaths <= 1 THEN
     INSERT INTO @schema@.solid_queue_ready_executions (job_id, queue_name, priority, created_at)
     VALUES (job.id, job.queue_name, job.priority, app_now)
         ON CONFLICT DO NOTHING;

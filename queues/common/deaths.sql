@@ -9,7 +9,12 @@ CREATE INDEX IF NOT EXISTS @prefix@_deaths_died_at ON @home@.@prefix@_deaths (di
 
 -- Counts a death and decides whether the job fails. The count restarts if an operator retries a
 -- failed job. The caller holds the job's row lock.
-CREATE OR REPLACE FUNCTION @home@.@prefix@_count_death(job text, last_attempt boolean)
+--
+-- `stop` is the result of stop_effect in stops.sql. For a spared job the result has no deaths, and
+-- the caller gives the attempt back.
+DROP FUNCTION IF EXISTS @home@.@prefix@_count_death(text, boolean);
+CREATE OR REPLACE FUNCTION @home@.@prefix@_count_death(
+  job text, last_attempt boolean, stop text DEFAULT NULL)
 RETURNS @home@.@prefix@_deaths
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 DECLARE
@@ -17,6 +22,11 @@ DECLARE
   death @home@.@prefix@_deaths;
   total integer;
 BEGIN
+  IF stop = 'spared' THEN
+    -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
+    death := ROW(job, 0, @settings@::jsonb ->> 'on_death' = 'fail', now());
+    RETURN death;
+  END IF;
   INSERT INTO @home@.@prefix@_deaths
   VALUES (job, 1, (last_attempt OR max_deaths <= 1) IS TRUE, now())
       ON CONFLICT DO NOTHING
@@ -25,7 +35,8 @@ BEGIN
     DELETE FROM @home@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
     total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
     INSERT INTO @home@.@prefix@_deaths
-    VALUES (job, total, (last_attempt OR total >= max_deaths) IS TRUE, now())
+    VALUES (job, total,
+            (last_attempt OR total >= max_deaths OR stop = 'repeated' AND total > 1) IS TRUE, now())
     RETURNING * INTO death;
   END IF;
 

@@ -22,6 +22,10 @@ a.incarnation,
        CASE WHEN @taken_at@ > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
        CASE WHEN @taken_at@ > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END
 
+-- Columns after those three, each with a comma in front. A view that the application has built on
+-- can gain columns only at its end.
+-- Define: later_columns
+
 -- Always true, and free. It makes open sessions parse a statement of the trigger again after a
 -- change to these tables, so that a column of NEW may change its type.
 -- Define: reparse
@@ -31,3 +35,12 @@ a.incarnation,
 -- See attach-time.sql.
 -- Define: attached_at
 @home@.@prefix@_attached_at()
+
+-- Whether stopping the worker of the source's row `job` would not prove that the job has stopped.
+-- Define: stop_is_futile
+false
+
+-- For a transition; see stops.sql. Without a recent stop, only the first job of a batch makes a call.
+-- Define: stop_effect
+CASE WHEN current_setting('@cache@_stops', true) IS DISTINCT FROM 'none'
+               THEN @home@.@prefix@_stop_effect(judged_id, judged_run, judged_lost_at) END

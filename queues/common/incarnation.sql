@@ -65,7 +65,8 @@ SELECT id AS incarnation,
             ELSE 'lapsed'
        END AS incarnation_state,
        wait_status AS incarnation_status,
-       ended_at AS incarnation_ended_at
+       ended_at AS incarnation_ended_at,
+       host AS incarnation_host
   FROM @schema@.@prefix@_incarnations;
 
 -- Default privileges open neither, and no grant lets one role write another's rows.

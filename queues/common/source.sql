@@ -20,7 +20,7 @@ END $$;
 CREATE OR REPLACE FUNCTION @home@.@prefix@_running_jobs(intact boolean)
 RETURNS TABLE (
   @source_columns@,
-  incarnation text, incarnation_state text, incarnation_status integer)
+  incarnation text, incarnation_state text, incarnation_status integer@later_columns@)
 LANGUAGE sql STABLE AS $$
 @running@
 $$;

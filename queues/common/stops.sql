@@ -1,0 +1,265 @@
+-- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
+-- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+
+-- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
+ALTER TABLE @home@.@prefix@_incarnations
+  ADD COLUMN IF NOT EXISTS stoppable boolean NOT NULL DEFAULT false;
+
+-- A row is kept for 30 days. It has no job if the worker was stopped for a job of another queue.
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_stops (
+  request      uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  incarnation  text COLLATE "C" NOT NULL,
+  job_id       text COLLATE "C",
+  run_id       text,
+  lost_at      timestamptz,
+  grace        interval,
+  automatic    boolean NOT NULL DEFAULT false,
+  requested_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+  expires_at   timestamptz,  -- unless the wrapper has accepted it by then
+  accepted_at  timestamptz,
+  outcome      text CHECK (outcome IN ('cancelled', 'requeued', 'discarded'))
+);
+CREATE INDEX IF NOT EXISTS @prefix@_stops_incarnation ON @home@.@prefix@_stops (incarnation);
+
+DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_stops;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON @home@.@prefix@_stops
+  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_incarnation_guard();
+
+-- The source's row for an attempt. All columns are NULL if the attempt has ended. The result type
+-- is not the view's, which would keep a later attach from replacing the view.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_attempt(
+  job_id text, job_run text, job_lost_at timestamptz,
+  OUT listed boolean, OUT holder text, OUT holder_state text, OUT futile boolean)
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  wanted constant @source@.id%TYPE := $1;  -- of the column's type, so that an index applies
+BEGIN
+  SELECT true, job.incarnation, job.incarnation_state, @stop_is_futile@
+    INTO listed, holder, holder_state, futile
+    FROM @source@ AS job
+   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+END $$;
+
+-- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
+-- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_stop(tag text, stopping boolean)
+RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+  stop record;
+BEGIN
+  SELECT id, stoppable INTO me FROM @home@.@prefix@_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF NOT FOUND THEN
+    RETURN;
+  ELSIF NOT me.stoppable THEN
+    UPDATE @home@.@prefix@_incarnations SET stoppable = true WHERE id = me.id;
+  END IF;
+
+  -- A request that was accepted is checked again if the wrapper never got the reply.
+  FOR stop IN
+    SELECT * FROM @home@.@prefix@_stops
+     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+  LOOP
+    IF (@home@.@prefix@_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+      UPDATE @home@.@prefix@_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
+      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+    ELSE
+      UPDATE @home@.@prefix@_stops SET accepted_at = NULL, outcome = 'cancelled'
+       WHERE request = stop.request;
+    END IF;
+  END LOOP;
+
+  -- One worker can serve several queues. Its jobs in this one are not at fault either.
+  IF stopping AND NOT EXISTS (SELECT FROM @home@.@prefix@_stops
+                               WHERE incarnation = me.id AND accepted_at IS NOT NULL) THEN
+    DELETE FROM @home@.@prefix@_stops WHERE requested_at < now() - interval '30 days';
+    INSERT INTO @home@.@prefix@_stops (incarnation, accepted_at) VALUES (me.id, clock_timestamp());
+  END IF;
+END $$;
+
+-- What a stop means for an attempt whose worker has died. The source must still list the attempt.
+--   NULL      no stop concerns it
+--   named     a request names it, and the death counts as usual
+--   repeated  it has overrun --max-runtime before. A job that always hangs would otherwise stop
+--             one worker for each of its attempts.
+--   spared    its worker was stopped because of another job
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_effect(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  worker text;
+  stops record;
+BEGIN
+  -- A stop precedes the verdict, so this holds for the rest of a batch.
+  IF NOT EXISTS (SELECT FROM @home@.@prefix@_stops AS s
+                   JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation) THEN
+    PERFORM set_config('@cache@_stops', 'none', true);
+    RETURN NULL;
+  END IF;
+  worker := (@home@.@prefix@_stop_attempt(judged_id, judged_run, judged_lost_at)).holder;
+  SELECT bool_or(accepted_at IS NOT NULL) AS was_stopped, bool_or(named) AS named,
+         bool_or(named AND accepted_at IS NOT NULL) AS blamed,
+         bool_or(named AND accepted_at IS NOT NULL AND automatic) AS overran
+    INTO stops
+    FROM @home@.@prefix@_stops,
+         LATERAL (SELECT (job_id, run_id, lost_at) = (judged_id, judged_run, judged_lost_at))
+           AS attempt (named)
+   WHERE incarnation = worker;
+  IF stops.overran AND (SELECT outcome = 'requeued' FROM @home@.@prefix@_stops
+                         WHERE job_id = judged_id AND automatic AND accepted_at IS NOT NULL
+                           AND outcome IS NOT NULL
+                         ORDER BY requested_at DESC LIMIT 1) THEN
+    RETURN 'repeated';
+  END IF;
+  RETURN CASE WHEN stops.blamed THEN 'named' WHEN stops.was_stopped THEN 'spared'
+              WHEN stops.named THEN 'named' END;
+END $$;
+
+-- Tells "ql3 requeue" what the transition did. Needed only after a stop, or if the job has failed.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_note_outcome(
+  judged_id text, judged_run text, judged_lost_at timestamptz, runs_again boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  result constant text := CASE WHEN runs_again THEN 'requeued' ELSE 'discarded' END;
+  unused constant text := set_config('ql3_transition.outcome', result, true);
+BEGIN
+  IF current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
+    UPDATE @home@.@prefix@_stops SET outcome = result
+     WHERE (job_id, run_id, lost_at) = (judged_id, judged_run, judged_lost_at) AND outcome IS NULL;
+  END IF;
+END $$;
+
+-- The oldest attempts that have overrun --max-runtime, or none while a worker is being stopped.
+-- A slow dependency makes every job overrun, and must not take the whole fleet down at once. So the
+-- next stop also waits for a new worker to start, or else for the limit, or an hour, to pass again.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_overdue() RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  max_runtime constant interval := (@settings@::jsonb ->> 'max_runtime_ms') || ' milliseconds';
+  cutoff constant timestamptz := clock_timestamp() - max_runtime;
+BEGIN
+  IF max_runtime IS NULL THEN
+    RETURN '[]';
+  END IF;
+  PERFORM FROM @home@.@prefix@_stops AS s JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation
+   WHERE s.job_id IS NOT NULL
+     AND CASE WHEN s.accepted_at IS NULL THEN s.outcome IS NULL AND s.expires_at > clock_timestamp()
+              ELSE coalesce(i.ended_at, s.accepted_at + s.grace + i.lease)
+                   + least(max_runtime, '1 hour') > clock_timestamp()
+                   AND (i.ended_at IS NULL OR NOT EXISTS (
+                          SELECT FROM @home@.@prefix@_incarnations AS successor
+                           WHERE successor.role = i.role AND successor.started_at > s.accepted_at
+                             AND successor.ended_at IS NULL))
+         END;
+  IF FOUND THEN
+    RETURN '[]';
+  END IF;
+  -- Some queues take the start from the worker's clock, so the worker must be old enough too.
+  RETURN to_jsonb(ARRAY(
+    SELECT jsonb_build_object('id', job.id::text, 'run_id', job.run_id::text, 'lost_at', job.lost_at)
+      FROM @source@ AS job JOIN @home@.@prefix@_incarnations AS i ON i.id = job.incarnation
+     WHERE job.started_at < cutoff AND i.started_at < cutoff
+       AND job.incarnation_state = 'running' AND i.stoppable AND NOT (@stop_is_futile@)
+     ORDER BY job.started_at LIMIT 1000));
+END $$;
+
+-- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_request(
+  wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
+  is_automatic boolean, dry_run boolean)
+RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  attempt record;
+  worker record;
+  others text[];
+  result text;
+  stop record;
+  reply jsonb;
+BEGIN
+  IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
+  END IF;
+  -- Supervisors on several hosts must not each choose a worker.
+  IF NOT dry_run THEN
+    LOCK TABLE @home@.@prefix@_stops IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+  attempt := @home@.@prefix@_stop_attempt(wanted_id, wanted_run, wanted_lost_at);
+  SELECT * INTO worker FROM @home@.@prefix@_incarnations WHERE id = attempt.holder;
+  result := CASE WHEN attempt.listed IS NULL THEN 'stale'
+                 WHEN worker.id IS NULL THEN 'unwrapped'
+                 WHEN attempt.futile THEN 'shared'
+                 WHEN attempt.holder_state IN ('exited', 'expired') THEN 'dead'
+                 WHEN attempt.holder_state <> 'running' THEN 'lapsed'
+                 WHEN NOT worker.stoppable THEN 'old_wrapper'
+            END;
+  IF result IS NULL AND is_automatic AND NOT @home@.@prefix@_stop_overdue() @> jsonb_build_array(
+       jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
+    result := 'stale';
+  END IF;
+  IF result IS NOT NULL THEN
+    RETURN jsonb_build_object('result', result);
+  END IF;
+
+  others := ARRAY(SELECT job.id::text FROM @source@ AS job
+                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
+                   ORDER BY job.started_at, job.id);
+  reply := jsonb_build_object(
+    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
+    'other_jobs', others[:100], 'other_count', cardinality(others),
+    'others_fail', (@settings@::jsonb ->> 'on_death' = 'fail') IS TRUE);
+  IF dry_run THEN
+    RETURN reply;
+  END IF;
+
+  DELETE FROM @home@.@prefix@_stops WHERE requested_at < now() - interval '30 days';
+  INSERT INTO @home@.@prefix@_stops
+         (incarnation, job_id, run_id, lost_at, grace, automatic, expires_at)
+  VALUES (worker.id, wanted_id, wanted_run, wanted_lost_at, grace_period, is_automatic,
+          clock_timestamp() + greatest(worker.lease, '30 seconds'))
+  RETURNING request INTO stop;
+  RETURN reply || jsonb_build_object('result', 'requested', 'request', stop.request);
+END $$;
+
+-- How far a request has come. It is one statement, so that a requeue cannot pass for a finished job.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_progress(wanted uuid) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (
+    SELECT CASE WHEN s.outcome IS NOT NULL THEN s.outcome
+                WHEN attempt.listed IS NULL AND s.accepted_at IS NULL THEN 'cancelled'
+                WHEN attempt.listed IS NULL THEN 'finished'
+                WHEN i.ended_at IS NOT NULL THEN 'stopped'
+                WHEN s.accepted_at IS NOT NULL THEN 'stopping'
+                WHEN s.expires_at < clock_timestamp() THEN 'expired'
+                ELSE 'requested'
+           END
+      FROM @home@.@prefix@_stops AS s
+      LEFT JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation,
+           @home@.@prefix@_stop_attempt(s.job_id, s.run_id, s.lost_at) AS attempt
+     WHERE s.request = wanted);
+END $$;
+
+-- The extension and "ql3 watch" find this function by the transition's name, and call it as its
+-- owner. They check privileges, pauses and parked jobs, and write the audit event.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_requeue_stop(call jsonb) RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  CASE call ->> 'action'
+    WHEN 'overdue' THEN
+      RETURN @home@.@prefix@_stop_overdue();
+    WHEN 'progress' THEN
+      RETURN jsonb_build_object('result', @home@.@prefix@_stop_progress((call ->> 'request')::uuid));
+    WHEN 'check', 'request', 'automatic' THEN
+      -- pg-boss fails its running jobs 30 seconds after SIGTERM, and charges each an attempt.
+      RETURN @home@.@prefix@_stop_request(
+        call ->> 'id', call ->> 'run_id', (call ->> 'lost_at')::timestamptz,
+        coalesce((call ->> 'grace')::interval, '25 seconds'),
+        call ->> 'action' = 'automatic', call ->> 'action' = 'check');
+  END CASE;
+END $$;
