@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 4e2db4340644fe79
+-- Scripts: 497ef4e2fc3e3326
 
 CREATE SCHEMA ql3;
 
@@ -92,6 +92,13 @@ CREATE TYPE ql3.incident AS (
 );
 
 COMMENT ON TYPE ql3.incident IS 'A row of ql3_require_fence: the run of a job that a claim refers to.';
+
+CREATE TYPE ql3.job_detail AS (
+	id text,
+	details jsonb
+);
+
+COMMENT ON TYPE ql3.job_detail IS 'A row of ql3_job_details';
 
 CREATE TYPE ql3.job_group AS (
 	kind text,
@@ -494,7 +501,8 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,
-                                                            ql3_jobs,ql3_job_groups,ql3_find_dispatches,ql3_recovery_times}'::name[])
+                                                            ql3_jobs,ql3_job_groups,ql3_job_details,ql3_find_dispatches,
+                                                            ql3_recovery_times}'::name[])
   UNION ALL
   SELECT p, 'SELECT', 'TABLE ' || c.oid::regclass, c.oid
     FROM unnest('{observer,operator,backup}'::text[]) AS p
@@ -694,6 +702,13 @@ CREATE FUNCTION ql3.ql3_import(kind text, ids text[], states text[], failure_cou
     AS '$libdir/ql3', 'ql3_import';
 
 COMMENT ON FUNCTION ql3.ql3_import(kind text, ids text[], states text[], failure_counts integer[], reason text) IS 'Imports the recovery state of jobs from another system. The states are available, retry, manual, claimed and resolved. Returns imported, known (nothing changed) or not_listed for each job, in input order.';
+
+CREATE FUNCTION ql3.ql3_job_details(kind text, ids text[], lost_ats timestamp with time zone[] DEFAULT NULL::timestamp with time zone[]) RETURNS SETOF ql3.job_detail
+    LANGUAGE c COST 1000 ROWS 100
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_job_details';
+
+COMMENT ON FUNCTION ql3.ql3_job_details(kind text, ids text[], lost_ats timestamp with time zone[]) IS 'Returns the source''s columns job_kind, task_name, queue, incarnation_host and ql3_advice for up to 128 listed jobs. With lost_ats from ql3_jobs, it skips jobs that have restarted, and needs no index on id. Writes nothing';
 
 CREATE FUNCTION ql3.ql3_job_groups(kind text DEFAULT NULL::text) RETURNS SETOF ql3.job_group
     LANGUAGE c COST 10000 ROWS 100
