@@ -146,6 +146,10 @@ BEGIN
   IF stop IS NOT NULL OR death.failed THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
   END IF;
+  -- For the supervisor's log.
+  RAISE INFO 'job %: %', judged_id, CASE WHEN death.failed THEN 'failed'
+    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
+    USING ERRCODE = 'QL001';
   RETURN true;
 END $$;
 

@@ -294,6 +294,9 @@ BEGIN
       IF stop IS NOT NULL THEN
         PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, true);
       END IF;
+      -- For the supervisor's log.
+      RAISE INFO 'job %: %', judged_id, CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END
+        USING ERRCODE = 'QL001';
       RETURN true;
     EXCEPTION WHEN unique_violation THEN
       NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
@@ -309,6 +312,7 @@ BEGIN
   RETURNING to_jsonb(j.*) INTO failed_job;
   PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
   PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, false);
+  RAISE INFO 'job %: %', judged_id, 'failed' USING ERRCODE = 'QL001';
   RETURN true;
 END $$;
 

@@ -214,6 +214,10 @@ BEGIN
     END IF;
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
+  -- For the supervisor's log.
+  RAISE INFO 'job %: %', judged_id, CASE WHEN must_fail THEN 'failed'
+    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
+    USING ERRCODE = 'QL001';
   RETURN true;
 END $$;
 

@@ -170,6 +170,10 @@ BEGIN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
                                          job.finalized_at IS NULL);
   END IF;
+  -- For the supervisor's log.
+  RAISE INFO 'job %: %', judged_id, CASE job.state WHEN 'available' THEN 'requeued'
+    WHEN 'retryable' THEN 'delayed' WHEN 'cancelled' THEN 'cancelled' ELSE 'failed' END
+    USING ERRCODE = 'QL001';
   RETURN true;
 END $$;
 

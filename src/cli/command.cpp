@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/exit_code.hpp"
+#include "cli/fate_notice.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
 #include "client/base/text.hpp"
@@ -64,7 +65,7 @@ ConnectionOptions connection_to(const DatabaseOptions& options, const char* name
   connection.dsn = options.dsn;
   connection.application_name = name;
   connection.on_notice = [](std::string_view state, std::string_view message) {
-    log::warn("server: {} (SQLSTATE {})", message, state);
+    if (state != fate_notice_state) log::warn("server: {} (SQLSTATE {})", message, state);
   };
   return connection;
 }

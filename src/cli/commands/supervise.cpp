@@ -10,6 +10,7 @@
 #include <optional>
 #include <stdexcept>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -37,14 +38,11 @@ constexpr char supervise_codes[] =
     "kind is paused; 4 database unreachable or read-only.\n"
     "Example: ql3 supervise --probe river=process:";
 
-// Prints the passes of all cells, a whole line at a time. Text leaves out an idle pass that is
-// like the idle one before; JSON has every pass.
+// Prints the passes of all cells, a whole line at a time. JSON has every pass. Text is only for a
+// run that ends by itself, and leaves out an idle pass that is like the idle one before.
 class Printer {
  public:
-  Printer(const SuperviseOptions& options, const ProbeChoice& probes)
-      : options_(options), surveys_(probes.custom.kinds().empty() && !options.until_converged) {
-    output_.open();
-  }
+  explicit Printer(const SuperviseOptions& options) : options_(options) { output_.open(); }
 
   void operator()(int cell, int pass, const PassReport& report) {
     const std::lock_guard lock(mutex_);
@@ -57,15 +55,10 @@ class Printer {
         print(printable(fmt::format("{} {}: {}", one.kind, one.id, one.note)));
       }
     }
-    std::string text = pass_text(report);
-    if (report.discovered == 0) {
-      // Jobs of live workers that come and go are no change of state.
-      const std::string state =
-          surveys_ ? fmt::format("{} {}", report.failed, report.stopped) : text;
-      if (state == last_[cell]) return;
-      last_[cell] = state;
-    }
-    print(fmt::format("cell {} pass {}: {}", cell, pass, text));
+    if (!options_.once && !options_.until_converged && !options_.dry_run) return;
+    const std::string text = pass_summary(report);
+    if (report.discovered == 0 && std::exchange(last_[cell], text) == text) return;
+    print(options_.dsns.size() > 1 ? fmt::format("database {}: {}", cell, text) : text);
   }
 
  private:
@@ -84,7 +77,6 @@ class Printer {
   static constexpr int patience = 1000;  // ms
 
   const SuperviseOptions& options_;
-  const bool surveys_;
   Output output_{STDOUT_FILENO};
   long long lost_ = 0;
   std::mutex mutex_;
@@ -182,7 +174,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   const ServiceManager manager;
   const SignalWatch signals(
       "stopping: waiting for the running probe and releasing the other claims", "stopping at once");
-  Printer printer(options, probes);
+  Printer printer(options);
   std::optional<Metrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns);
   std::deque<Pulse> pulses(options.dsns.size());
@@ -201,9 +193,9 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
       [&](int cell, int pass, const PassReport& report) {
         if (metrics) metrics->count(cell, report);
         printer(cell, pass, report);
-        manager.tell(fmt::format("STATUS=cell {} pass {}: {}", cell, pass, pass_text(report)));
+        manager.tell(fmt::format("STATUS=cell {} pass {}: {}", cell, pass, pass_counters(report)));
       }};
-  log::info("supervising as {}", *options.owner);
+  log::info("ql3 {} is supervising as {}", QL3_VERSION, *options.owner);
   Ends ends(cells.size());
   {
     const Watchdog watchdog(manager, pulses);
@@ -287,6 +279,7 @@ const Command supervise_command(
           ->check(blank_fault)
           ->allow_extra_args(false);
       add_supervise_options(app, *options);
+      app.get_option("--probe")->envname("QL3_PROBE");
       app.add_flag("--dry-run", options->dry_run,
                    "check one batch, print the verdicts and change nothing");
       app.footer(supervise_codes);

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include "cli/database_name.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/options/database.hpp"
@@ -74,15 +75,21 @@ std::string watcher_name(const SuperviseOptions& options) {
   _exit(unreachable);
 }
 
+void log_watched(const ConnectionOptions& queue, const std::vector<std::string>& kinds) {
+  Connection connection(queue);
+  log::info("watching {} in {}", fmt::join(kinds, ", "), describe_database(connection));
+}
+
 int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName>& names) {
   SuperviseOptions& supervising = options.supervise;
   const ConnectionOptions queue = connection_to(options.setup.database, "ql3 watch");
   const std::vector<Source> sources = describe_sources(queue, names);
   if (supervising.probes.empty()) require_probes(sources);
+  log_watched(queue, supervising.kinds);
   std::optional<PrivateServer> server;
   if (options.control.empty()) {
     const auto state = state_directory(options.state, queue.dsn);
-    log::info("starting a private server in {}", state.string());
+    log::info("starting a private PostgreSQL server for ql3's own records in {}", state.string());
     server.emplace(state).open(supervising.kinds);
     options.control = server->address().dsn();
   }
@@ -92,16 +99,18 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   const Participant self{watcher_name(supervising),
                          !supervising.once && !supervising.until_converged, server.has_value()};
   Findings findings;
-  Bridge bridge(queue, control, sources, self.name, findings);
+  FateNotices notices;
+  Bridge bridge(notices.collect_from(queue), control, sources, self.name, findings);
   Synchronizer synchronizer(queue, control, sources, self, findings);
   synchronizer.start([&] {
     if (server) server->maintain();
     if (synchronizer.is_locked_out() || bridge.is_locked_out()) exit_for_new_secret();
   });
   supervising.dsns = {options.control};
-  return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
-                                 [&] { return synchronizer.has_unmirrored_jobs(); },
-                                 std::bind_front(&Synchronizer::is_detached, &synchronizer)});
+  return supervise(supervising,
+                   {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
+                    [&] { return synchronizer.has_unmirrored_jobs(); },
+                    std::bind_front(&Synchronizer::is_detached, &synchronizer), &notices});
 }
 
 // An extension that was installed later knows nothing of the holds that watchers have stored.

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include "cli/database_name.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
 #include "cli/readiness.hpp"
+#include "cli/supervise/report_output.hpp"
 #include "client/base/retry.hpp"
 
 namespace ql3::cli {
@@ -28,22 +30,22 @@ SupervisorOptions supervisor_options(const SuperviseOptions& options, Pulse& pul
   return given;
 }
 
-Tell listener(int number) {
-  return [number](Level level, const std::string& text) {
-    log::write(log::rank_of(level), fmt::format("cell {}: {}", number, text));
+Tell listener(const std::string& prefix) {
+  return [prefix](Level level, const std::string& text) {
+    log::write(log::rank_of(level), prefix + text);
   };
 }
 
 // Only the server's own text says which argument it refused or which piece it lacks.
-void warn_of_store_error(int number, const StoreError& error) {
-  log::warn("cell {}: {}", number, error.what());
+void warn_of_store_error(const std::string& prefix, const StoreError& error) {
+  log::warn("{}{}", prefix, error.what());
   const ExitCode code = exit_code_of(error);
   if (code != not_ready && code != usage) return;
   if (!error.server().message.empty()) {
-    log::warn("cell {}: server: {}", number, error.server().message);
+    log::warn("{}server: {}", prefix, error.server().message);
   }
   if (const std::string hint = hint_for(error); !hint.empty()) {
-    log::warn("cell {}: hint: {}", number, hint);
+    log::warn("{}hint: {}", prefix, hint);
   }
 }
 
@@ -61,7 +63,7 @@ std::vector<std::string> named_kinds(const SuperviseOptions& options, const Prob
   return kinds;
 }
 
-std::vector<std::string> preset_kinds(int number, Connection& connection) {
+std::vector<std::string> preset_kinds(const std::string& prefix, Connection& connection) {
   const Result rows =
       connection.query("SELECT kind, names_workers FROM ql3.ql3_kinds() WHERE kind <> 'dispatch'",
                        {}, first_look_limit);
@@ -70,7 +72,7 @@ std::vector<std::string> preset_kinds(int number, Connection& connection) {
     if (rows.boolean(row, 1)) {
       kinds.emplace_back(rows.text(row, 0));
     } else {
-      log::warn("cell {}: kind {} is not a preset and is not supervised without --probe", number,
+      log::warn("{}kind {} is not a preset and is not supervised without --probe", prefix,
                 rows.text(row, 0));
     }
   }
@@ -90,20 +92,25 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
       options_(options),
       probes_(probes),
       pulse_(pulse),
+      prefix_(options.dsns.size() > 1 ? fmt::format("database {}: ", number) : ""),
+      is_bridged_(stores.claims != nullptr),
       claims_(connection(dsn)),
       renewal_(connection(dsn)),
       candidates_(connection(dsn)),
       surveys_(connection(dsn)),
-      presence_(connection(dsn), options.instance, listener(number), stores.presence),
+      presence_(connection(dsn), options.instance, listener(prefix_), stores.presence),
       surveyor_({options.instance, options.interval, options.recheck, probes.timeout, is_for_good(),
                  options.dry_run},
                 stores.surveys != nullptr ? *stores.surveys : surveys_,
                 stores.claims != nullptr ? *stores.claims : claims_,
-                std::bind_front(&Presence::may_run, &presence_), listener(number)),
+                std::bind_front(&Presence::may_run, &presence_), listener(prefix_)),
+      job_log_(surveyor_, stores.notices != nullptr ? *stores.notices : notices_,
+               listener(prefix_)),
+      progress_(listener(prefix_)),
       has_unlisted_jobs_(stores.has_unlisted_jobs),
       detached_(std::bind_front(&PgSurveyStore::attached_kinds, &surveys_), stores.is_detached,
-                listener(number)) {
-  if (stores.claims == nullptr) {
+                listener(prefix_)) {
+  if (!is_bridged_) {
     surveyor_.share_conclusions(std::bind_front(&PgSurveyStore::conclude_page, &surveys_));
   }
   const std::vector<std::string> kinds = named_kinds(options, probes);
@@ -122,22 +129,21 @@ void Cell::assemble(const std::vector<std::string>& kinds) {
       if (is_for_good()) built_in = loss_timers_[kind] = std::make_shared<LossTimer>(built_in);
       registry->add(kind, surveyor_.add(kind, built_in), probes_.timeout);
       duties_.push_back({kind, built_in->identity(), built_in->place()});
-      log::info("cell {}: checking the workers of {} with {}", number_, kind, built_in->identity());
     }
   }
-  supervisor_.emplace(supervisor_options(options_, pulse_),
-                      Stores{surveyor_, renewal_, candidates_}, registry, listener(number_));
+  supervisor_.emplace(supervisor_options(options_, pulse_), Stores{job_log_, renewal_, candidates_},
+                      registry, listener(prefix_));
   kinds_ = supervisor_->kinds();
 }
 
-ConnectionOptions Cell::connection(const std::string& dsn) const {
+ConnectionOptions Cell::connection(const std::string& dsn) {
   ConnectionOptions options;
   options.dsn = dsn;
   options.application_name = "ql3 supervise";
-  options.on_notice = [number = number_](std::string_view state, std::string_view message) {
-    log::warn("cell {}: server: {} (SQLSTATE {})", number, message, state);
+  options.on_notice = [prefix = prefix_](std::string_view state, std::string_view message) {
+    log::warn("{}server: {} (SQLSTATE {})", prefix, message, state);
   };
-  return options;
+  return notices_.collect_from(std::move(options));
 }
 
 // So that a wrong database, a missing right or an unknown kind ends the program at its start and
@@ -146,13 +152,24 @@ void Cell::first_look() {
   Connection connection(this->connection(dsn_));
   const std::string why = unreadiness(connection, "recovery");
   if (!why.empty()) {
-    log::error("cell {}: not ready: {}", number_, why);
+    log::error("{}not ready: {}", prefix_, why);
     throw StoreError(StoreCode::not_ready, "the installation is not ready");
   }
-  if (!supervisor_) assemble(preset_kinds(number_, connection));
+  if (!supervisor_) assemble(preset_kinds(prefix_, connection));
   candidates_.observe(1, supervisor_->kinds(), first_look_limit);
   for (const auto& [kind, timer] : loss_timers_) timer->recall(connection, kind, first_look_limit);
+  if (!is_bridged_) log::info("{}connected to {}", prefix_, describe_database(connection));
   presence_.start(duties_, is_for_good());
+  for (const Presence::Duty& duty : duties_) {
+    const bool is_custom = probes_.custom.find(duty.kind) != nullptr;
+    log::info("{}checking the workers of {} with the probe \"{}\"{}", prefix_, duty.kind,
+              duty.probe, is_custom ? "" : " and the records of \"ql3 run\"");
+  }
+}
+
+void Cell::survey(std::stop_token stop) {
+  surveyor_.survey(std::move(stop));
+  if (is_for_good()) progress_.note_survey(surveyor_.job_counts(), boot_clock().now());
 }
 
 bool Cell::is_for_good() const {
@@ -173,12 +190,12 @@ bool Cell::begin(const Shutdown& shutdown, const CellEvents& events) {
       if (may_end) {
         pause = backoff.next();
         if (!may_pass(error) || boot_clock().now() + pause >= patience) {
-          if (options_.dsns.size() > 1) log::error("cell {}: startup failed", number_);
+          if (options_.dsns.size() > 1) log::error("{}startup failed", prefix_);
           throw;
         }
-        warn_of_store_error(number_, error);
+        warn_of_store_error(prefix_, error);
       } else {
-        log::error("cell {}: {}; the other databases are still supervised", number_, error.what());
+        log::error("{}{}; the other databases are still supervised", prefix_, error.what());
         PassReport report;
         report.failed = 1;
         report.error = error;
@@ -210,6 +227,8 @@ void Cell::report_pass(PassReport& report, int pass, const CellEvents& events) {
   }
   if (!detached_.kinds().empty()) report.safe = false;
   events.passed(number_, pass, report);
+  log::write(log::Rank::debug, fmt::format("{}pass {}: {}", prefix_, pass, pass_counters(report)));
+  if (is_for_good()) progress_.note_pass(report);
 }
 
 int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
@@ -224,12 +243,12 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
           (options_.until_converged && (report.safe || pass >= options_.max_passes))) {
         code = ended(report);
       }
-      if (!code && report.discovered > 0) surveyor_.survey(shutdown.drain);
+      if (!code && report.discovered > 0) survey(shutdown.drain);
       return !code && !error;
     };
     follow_attachments(false);
     if (detached_.kinds().size() < kinds_.size()) {
-      surveyor_.survey(shutdown.drain);
+      survey(shutdown.drain);
       supervisor_->run_passes(shutdown, passed);
     } else {
       PassReport idle;
@@ -238,7 +257,7 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
       report_pass(idle, ++pass, events);
     }
     if (error && error->code() == StoreCode::unknown_kind && follow_attachments(true)) continue;
-    if (error) warn_of_store_error(number_, *error);
+    if (error) warn_of_store_error(prefix_, *error);
     if (code) return *code;
     const Clock::Time next = boot_clock().now() + surveyor_.poll_pause();
     pulse_.beat(next);

@@ -11,8 +11,10 @@
 
 #include "client/evidence/loss_timer.hpp"
 #include "cli/supervise/detached_kinds.hpp"
+#include "cli/supervise/job_log.hpp"
 #include "cli/supervise/options.hpp"
 #include "cli/supervise/probes.hpp"
+#include "cli/supervise/progress_log.hpp"
 #include "cli/supervise/service_manager.hpp"
 #include "client/candidates.hpp"
 #include "client/pg_claim_store.hpp"
@@ -40,6 +42,8 @@ struct CellStores {
   std::function<bool()> has_unlisted_jobs;
   // Whether a kind is detached from the queue's database at present. It must not block.
   std::function<bool(const std::string& kind)> is_detached = {};
+  // Collects from the connection on which `claims` runs the transitions.
+  FateNotices* notices = nullptr;
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -59,9 +63,10 @@ class Cell {
   std::size_t abandoned_probes() const { return supervisor_ ? supervisor_->abandoned_probes() : 0; }
 
  private:
-  ConnectionOptions connection(const std::string& dsn) const;
+  ConnectionOptions connection(const std::string& dsn);
   void assemble(const std::vector<std::string>& kinds);
   void first_look();
+  void survey(std::stop_token stop);
   bool is_for_good() const;
   // False when a stop came before it could begin.
   bool begin(const Shutdown& shutdown, const CellEvents& events);
@@ -75,6 +80,10 @@ class Cell {
   const SuperviseOptions& options_;
   const ProbeChoice& probes_;
   Pulse& pulse_;
+  // Begins each line of the log if there are several databases.
+  const std::string prefix_;
+  const bool is_bridged_;
+  FateNotices notices_;
   PgClaimStore claims_;
   PgClaimStore renewal_;
   PgCandidateSource candidates_;
@@ -82,6 +91,8 @@ class Cell {
   Presence presence_;
   std::vector<Presence::Duty> duties_;
   Surveyor surveyor_;
+  JobLog job_log_;
+  ProgressLog progress_;
   const std::function<bool()> has_unlisted_jobs_;
   std::vector<std::string> kinds_;
   DetachedKinds detached_;

@@ -1,5 +1,8 @@
 #include "cli/supervise/report_output.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -7,7 +10,24 @@
 
 namespace ql3::cli {
 
-std::string pass_text(const PassReport& report) {
+std::string pass_summary(const PassReport& report) {
+  std::string text =
+      fmt::format("checked {} job{}", report.discovered, report.discovered == 1 ? "" : "s");
+  const char* separator = ": ";
+  for (const auto& [verdict, label] :
+       {std::pair(Verdict::running, "alive"), std::pair(Verdict::not_running, "with a dead worker"),
+        std::pair(Verdict::unknown, "not verified")}) {
+    const auto count = std::ranges::count(report.targets, to_text(verdict), &TargetReport::verdict);
+    if (count > 0) text += fmt::format("{}{} {}", std::exchange(separator, ", "), count, label);
+  }
+  if (report.failed > 0) {
+    return fmt::format("{}; {} error{}", text, report.failed, report.failed == 1 ? "" : "s");
+  }
+  if (report.stopped) return text + "; stopped early";
+  return text + (report.safe ? "; no jobs remain" : "; jobs remain");
+}
+
+std::string pass_counters(const PassReport& report) {
   return fmt::format("{}discovered={} remaining={} failed={} fenced={} has_more={}{}",
                      report.safe ? "nothing left, " : "", report.discovered, report.remaining,
                      report.failed, report.fenced, report.has_more ? "yes" : "no",

@@ -7,8 +7,9 @@
 
 namespace ql3::cli {
 
-// One line without its end.
-std::string pass_text(const PassReport& report);
+// Each is one line without its end.
+std::string pass_summary(const PassReport& report);
+std::string pass_counters(const PassReport& report);
 std::string pass_json(int cell, int pass, const std::string& owner, const PassReport& report);
 
 }  // namespace ql3::cli

@@ -9,6 +9,7 @@
 #include "client/base/text.hpp"
 #include "client/input/transcoder.hpp"
 #include "client/pass/decision.hpp"
+#include "client/pass/job_observer.hpp"
 #include "client/pass/renewal.hpp"
 #include "core/names.hpp"
 
@@ -318,7 +319,11 @@ void Pass::end(std::size_t at, TargetEnd how, std::string note, bool listed) {
   const bool bad = how == TargetEnd::failed || how == TargetEnd::fenced;
   const bool lives = how == TargetEnd::retry && report.verdict == to_text(Verdict::running);
   const Level usual = how == TargetEnd::retry && unchanged_[at] ? Level::debug : Level::info;
-  tell(tools_.listener, bad ? Level::warning : usual,
+  const Level level = bad ? Level::warning : usual;
+  if (auto* const observer = dynamic_cast<JobObserver*>(&tools_.stores.claims)) {
+    return observer->job_ended(report, level);
+  }
+  tell(tools_.listener, level,
        fmt::format("{} {}: {}{}{}{}", report.kind, report.id, report.verdict,
                    report.verdict.empty() ? "" : " -> ", lives ? "left alone" : to_text(how),
                    report.note.empty() ? "" : " (" + report.note + ")"));

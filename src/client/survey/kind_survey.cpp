@@ -28,6 +28,14 @@ Worker worker_at(const std::string& identity, const StartTime& started) {
   return worker_of(target);
 }
 
+std::string worker_label(const std::string& identity) {
+  const Worker worker = worker_of_columns(identity);
+  if (worker.pid != 0) return fmt::format("{}:{}", worker.host, worker.pid);
+  if (!worker.pod.empty()) return worker.pod;
+  if (!worker.incarnation.empty()) return worker.incarnation;
+  return identity == "{}" ? "(unidentified)" : identity;
+}
+
 WorkerState worker_state_of(const ProbeAnswer& answer) {
   if (answer.verdict == Verdict::running) return WorkerState::alive;
   if (answer.verdict == Verdict::not_running) return WorkerState::dead;
@@ -63,6 +71,8 @@ class KindSurvey::Mixture {
     const auto last = others_.upper_bound(*alive_.last_started);
     if (last != others_.end()) result.alive_before = *last;
   }
+
+  std::int64_t alive_jobs() const { return alive_.jobs; }
 
  private:
   Workload alive_;
@@ -178,6 +188,7 @@ KindSurvey::Candidates KindSurvey::list_jobs(const std::vector<SurveyPosition>& 
   for (const auto& [identity, mixture] : mixtures) {
     Tracked& worker = workers_.at(identity);
     mixture.apply_to(worker.result);
+    worker.listed_alive = mixture.alive_jobs();
     worker.was_doubted = worker.ends != std::pair(WorkerState::alive, WorkerState::alive);
     worker.next_listing = now + worker.listing_pause;
     worker.listing_pause =
@@ -228,7 +239,7 @@ void KindSurvey::log_changes() {
     if (unknown == std::exchange(worker.logged_unknown, unknown)) continue;
     tell(
         listener_, unknown ? Level::warning : Level::info,
-        fmt::format("{} worker {} {}: {}", kind_, identity == "{}" ? "(unidentified)" : identity,
+        fmt::format("{} worker {} {}: {}", kind_, worker_label(identity),
                     unknown ? "cannot be verified" : "can be checked again", worker.result.reason));
   }
 }
@@ -239,6 +250,27 @@ std::int64_t KindSurvey::running_jobs() const {
     if (!worker.batches.empty()) jobs += worker.load.jobs;
   }
   return jobs;
+}
+
+JobCounts KindSurvey::job_counts() const {
+  JobCounts counts;
+  for (const auto& [identity, worker] : workers_) {
+    if (worker.batches.empty()) continue;
+    std::int64_t jobs = worker.load.jobs;
+    const auto [oldest, newest] = worker.ends;
+    if (oldest != newest) {
+      const std::int64_t alive = std::min(worker.listed_alive, jobs - 1);
+      counts.alive += alive;
+      jobs -= alive;
+    }
+    switch (oldest == WorkerState::alive ? newest : oldest) {
+      case WorkerState::alive: counts.alive += jobs; break;
+      case WorkerState::dead: counts.dead += jobs; break;
+      case WorkerState::unknown: counts.unknown += jobs; break;
+      case WorkerState::elsewhere: counts.elsewhere += jobs; break;
+    }
+  }
+  return counts;
 }
 
 WorkerResults KindSurvey::results(Clock::Time now) const {

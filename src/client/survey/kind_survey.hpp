@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/events.hpp"
+#include "client/survey/job_counts.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3 {
@@ -41,6 +42,7 @@ class KindSurvey {
 
   // The number of jobs that the last survey read.
   std::int64_t running_jobs() const;
+  JobCounts job_counts() const;
 
  private:
   struct Tracked {
@@ -51,6 +53,7 @@ class KindSurvey {
     std::pair<WorkerState, WorkerState> ends{WorkerState::alive, WorkerState::alive};
     Clock::Time ends_since;
     WorkerResult result;
+    std::int64_t listed_alive = 0;  // jobs, at the latest listing
     bool logged_unknown = false;
     Clock::Time oldest_job_since;
     // Its newest job at the previous listing. Newer ones may be short, and are not worth a claim.

@@ -51,6 +51,7 @@ struct Surveyor::Watched {
   KindSurvey survey;
   KindSurvey::Candidates candidates;
   bool suspended = false;
+  bool counted = false;  // its latest survey was complete
   int failures = 0;
   Clock::Time next_report;
   WorkerResults reported;
@@ -182,6 +183,7 @@ void Surveyor::survey(std::stop_token stop) {
 }
 
 void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
+  kind.counted = false;
   // Before the read, so that no exit falls between the two.
   if (options_.continuous) store_.listen_for_exits();
   kind.start_times.begin_survey();
@@ -190,6 +192,7 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
         return check_workers(kind, workers, false, stop, options_.probe_timeout);
       },
       clock_.now(), std::bind_front(&StartTimeAudit::note_batch, &kind.start_times));
+  kind.counted = true;
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
   kind.memory.reload(survey_sync_period);
   if (!options_.dry_run) kind.memory.flush();
@@ -216,6 +219,14 @@ void Surveyor::note_failure(Watched& kind, const std::exception& error) {
   tell(listener_, Level::warning,
        fmt::format("could not survey kind {}, so each of its jobs is claimed in turn: {}",
                    kind.name, has_message ? store->server().message : error.what()));
+}
+
+std::map<std::string, JobCounts> Surveyor::job_counts() const {
+  std::map<std::string, JobCounts> counts;
+  for (const Watched& kind : kinds_) {
+    if (kind.counted && !kind.suspended) counts[kind.name] = kind.survey.job_counts();
+  }
+  return counts;
 }
 
 Clock::Length Surveyor::poll_pause() const {

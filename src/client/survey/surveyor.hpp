@@ -47,6 +47,9 @@ class Surveyor final : public ClaimStore {
   // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
   void survey(std::stop_token stop);
 
+  // By kind, without the kinds whose latest survey failed or was left out.
+  std::map<std::string, JobCounts> job_counts() const;
+
   // How long to wait before the next survey, unless an event comes first.
   Clock::Length poll_pause() const;
 

@@ -92,7 +92,7 @@ class Watched:
 
     def watch(self, *words, probe=PROBE, **environment):
         process = self.start("watch", "--yes", "--probe", probe, *words, **environment)
-        until(lambda: "pass 1:" in process.output() or process.poll() is not None, "the first pass")
+        until(lambda: "first check " in process.output() or process.poll() is not None, "the first pass")
         assert process.poll() is None, process.output()
         return process
 

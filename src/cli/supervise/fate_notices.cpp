@@ -1,0 +1,59 @@
+#include "cli/supervise/fate_notices.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cli/fate_notice.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+JobFate parse_job_fate(std::string_view word) {
+  if (word == "requeued") return JobFate::requeued;
+  if (word == "delayed") return JobFate::delayed;
+  if (word == "failed") return JobFate::failed;
+  if (word == "cancelled") return JobFate::cancelled;
+  return JobFate::unreported;
+}
+
+}  // namespace
+
+ConnectionOptions FateNotices::collect_from(ConnectionOptions options) {
+  options.on_notice = [this, next = std::move(options.on_notice)](std::string_view state,
+                                                                  std::string_view message) {
+    if (state == fate_notice_state) {
+      add(message);
+    } else if (next) {
+      next(state, message);
+    }
+  };
+  return options;
+}
+
+void FateNotices::add(std::string_view message) {
+  constexpr std::string_view prefix = "job ";
+  const std::size_t colon = message.rfind(": ");
+  if (!message.starts_with(prefix) || colon == std::string_view::npos) return;
+  const std::string id(message.substr(prefix.size(), colon - prefix.size()));
+  const std::lock_guard lock(mutex_);
+  fates_[id].push_back(parse_job_fate(message.substr(colon + 2)));
+}
+
+void FateNotices::clear() {
+  const std::lock_guard lock(mutex_);
+  fates_.clear();
+}
+
+JobFate FateNotices::fate_of(const std::string& id, std::size_t namesakes) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = fates_.find(id);
+  if (found == fates_.end()) return JobFate::unreported;
+  const std::vector<JobFate>& fates = found->second;
+  if (namesakes == 1) return fates.back();
+  const bool agree =
+      fates.size() == namesakes && std::ranges::count(fates, fates.back()) == std::ssize(fates);
+  return agree ? fates.back() : JobFate::unreported;
+}
+
+}  // namespace ql3::cli

@@ -1,0 +1,35 @@
+// A transition returns only whether it changed the job. It can report how in a notice:
+//   RAISE INFO 'job %: requeued', id USING ERRCODE = 'QL001';
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/supervise/job_events.hpp"
+#include "client/connection.hpp"
+
+namespace ql3::cli {
+
+// The notices of one call to conclude a batch. Thread rule: any thread.
+class FateNotices {
+ public:
+  // Connections with the returned options send their notices here, and must not outlive this.
+  ConnectionOptions collect_from(ConnectionOptions options);
+
+  void clear();
+
+  // A notice names no kind. `namesakes` is the number of jobs in the batch that have this id.
+  JobFate fate_of(const std::string& id, std::size_t namesakes) const;
+
+ private:
+  void add(std::string_view message);
+
+  mutable std::mutex mutex_;
+  std::map<std::string, std::vector<JobFate>> fates_;  // by id
+};
+
+}  // namespace ql3::cli
