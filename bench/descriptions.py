@@ -14,3 +14,14 @@ BENCHMARKS: dict[str, tuple[str, str]] = {
     "S12": ("Custom probes", "Requeueing a dead node's jobs with a Python probe that takes batches, or starts for each job."),
     "S13": ("Real queues", "The time from killing a real queue's worker until its jobs run again."),
 }
+
+# The figures that docs/performance.md shows, by benchmark and by the start of the figure's description.
+SUMMARY: dict[str, tuple[str, ...]] = {
+    "S1": ("1,000,000 new jobs relative to 1,000: time",),
+    "S2": ("throughput relative to",),
+    "S3": ("1,000 older jobs", "100,000 older jobs", "a burst of"),
+    "S5": ("new jobs", "previously claimed jobs"),
+    "S6": ("last 10 s", "after the snapshot", "without a snapshot: last 10 s", "plain SQL"),
+    "S7": ("100,000 listed, none claimable: WAL", "100,000 listed, none claimable: time", "plain SQL"),
+    "S9": ("dispatches/s",),
+}

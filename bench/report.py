@@ -7,7 +7,7 @@ import platform
 import subprocess
 
 import chart
-from descriptions import BENCHMARKS
+from descriptions import BENCHMARKS, SUMMARY
 from figures import shown
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -88,14 +88,31 @@ def section(scene):
                         f"{passed} of {len(scene['checks'])} correctness checks passed."]
 
 
+def setting(record):
+    """The software and the machine, as a sentence."""
+    shape, settings = record["machine"], record["settings"]
+    return (f"ql3 {record['ql3']} on PostgreSQL {record['server']}, {shape['cores']} cores and {shape['memory_gib']} GiB, "
+            f"fsync {settings['fsync']}, shared_buffers {settings['shared_buffers']}, autovacuum {settings['autovacuum']}.")
+
+
 def markdown(record):
     """All figures, with a section for each benchmark."""
-    shape, settings = record["machine"], record["settings"]
-    lines = [f"ql3 {record['ql3']} on PostgreSQL {record['server']}, {shape['cores']} cores and {shape['memory_gib']} GiB, fsync {settings['fsync']}, "
-             f"shared_buffers {settings['shared_buffers']}, autovacuum {settings['autovacuum']}.",
-             "`figures.json`, beside the chart, also has each run's date, load average and time series."]
+    lines = ["# Results", "", setting(record), "`figures.json`, beside the chart, also has each run's date, load average and time series.",
+             "", "## Figures"]
     for scene in record["scenes"]:
         lines += section(scene)
+    return "\n".join(lines) + "\n"
+
+
+def summary(record):
+    """The figures for the manual, without targets."""
+    lines = [setting(record)]
+    for scene in record["scenes"]:
+        chosen = [row(figure) for figure in scene["figures"] if figure["what"].startswith(SUMMARY.get(scene["scene"], ()))]
+        if chosen:
+            name, method = BENCHMARKS[scene["scene"]]
+            lines += ["", f"**{name}.** {method}", "", "| Measure | Result | Range and rounds |", "| --- | --- | --- |"]
+            lines += [f"| {what} | {value} | {between} |" for what, _, value, between, _, _ in chosen]
     return "\n".join(lines) + "\n"
 
 
@@ -110,8 +127,8 @@ def put_into(path, text):
 
 
 def write(scenes, about, out, document=None):
-    """figures.json and chart.svg in the directory `out`, and the table in table.md there or between the marks of
-    `document`. Returns what was written."""
+    """figures.json, table.md and chart.svg in the directory `out`, and a summary between the marks of `document`.
+    Returns what was written."""
     os.makedirs(out, exist_ok=True)
     path = os.path.join(out, "figures.json")
     old = []
@@ -122,14 +139,12 @@ def write(scenes, about, out, document=None):
     with open(path, "w", encoding="utf-8") as file:
         json.dump(record, file, indent=1, ensure_ascii=False)
         file.write("\n")
-    written = [path]
+    written = [path, os.path.join(out, "table.md")]
+    with open(written[-1], "w", encoding="utf-8") as file:
+        file.write(markdown(record))
     if document:
-        put_into(document, markdown(record))
+        put_into(document, summary(record))
         written.append(document)
-    else:
-        written.append(os.path.join(out, "table.md"))
-        with open(written[-1], "w", encoding="utf-8") as file:
-            file.write(markdown(record))
     drawn = os.path.join(out, "chart.svg")
     if chart.draw(record["scenes"], drawn):
         written.append(drawn)
