@@ -68,18 +68,12 @@ int wrap_worker(const WrapperOptions& options) {
   launch.environment["PGAPPNAME"] = name;
   for (const std::string& variable : options.url_variables) {
     const char* const url = std::getenv(variable.c_str());
-    if (url != nullptr && wrapper::url_rejects_tag(url)) {
-      log::warn(
-          "--tag-url: {} is unchanged, because SQLAlchemy with asyncpg takes no name from a URL; "
-          "pass "
-          "connect_args={{\"server_settings\": {{\"application_name\": "
-          "os.environ.get(\"PGAPPNAME\", \"\")}}}}",
-          variable);
-    } else if (const auto tagged = wrapper::tagged_url(url == nullptr ? "" : url, name)) {
-      launch.environment[variable] = *tagged;
+    const wrapper::TaggedUrl tagged = wrapper::tagged_url(url == nullptr ? "" : url, name);
+    if (tagged.why_not.empty()) {
+      launch.environment[variable] = tagged.value;
     } else {
       log::warn("the worker may be unprotected: --tag-url: environment variable {} {}", variable,
-                url == nullptr ? "is not set" : "is not a URL");
+                url == nullptr ? "is not set" : tagged.why_not);
     }
   }
   return wrapper::run_outer(launch);
@@ -104,7 +98,8 @@ Run declare_wrapper(CLI::App& app) {
       ->check(blank_fault)
       ->type_name("DIR");
   app.add_option("--tag-url", options->url_variables,
-                 "also set application_name in the URL in this environment variable (for pg-boss)")
+                 "also put the tag into the URL or .NET connection string in this environment "
+                 "variable (for pg-boss, JDBC, asyncpg and Npgsql)")
       ->check(url_variable_fault)
       ->allow_extra_args(false)
       ->type_name("VARIABLE");

@@ -47,9 +47,10 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
        pg_catalog.bool_or(application_name = $1::text AND own_login
                           AND client_addr <> pg_catalog.inet_client_addr()) IS TRUE,
        pg_catalog.bool_or(tagged AND NOT own_login) IS TRUE,
-       pg_catalog.bool_or(own_login AND NOT pg_catalog.starts_with(application_name, 'ql3')
-                          AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
-                          AND backend_start > pg_catalog.now() - $2::interval) IS TRUE
+       pg_catalog.max(application_name) FILTER (
+         WHERE own_login AND NOT pg_catalog.starts_with(application_name, 'ql3')
+           AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
+           AND backend_start > pg_catalog.now() - $2::interval)
   FROM (SELECT *, pg_catalog.starts_with(application_name, $1::text) AS tagged,
                usename = session_user AND datname = current_catalog AS own_login
           FROM pg_catalog.pg_stat_activity WHERE pid <> pg_catalog.pg_backend_pid()) AS sessions)";
@@ -136,7 +137,8 @@ void Registry::prune(const std::string& table) { call(table, "prune()", {}); }
 TaggedSessions Registry::sessions() {
   const Result result =
       query(tagged_sessions_query, {launch_.self.tag, age_parameter(launch_.self)});
-  return {result.boolean(0, 0), result.boolean(0, 1), result.boolean(0, 2), result.boolean(0, 3)};
+  return {result.boolean(0, 0), result.boolean(0, 1), result.boolean(0, 2), !result.is_null(0, 3),
+          result.is_null(0, 3) ? "" : std::string(result.text(0, 3))};
 }
 
 bool Registry::has_job(const std::string& table) {

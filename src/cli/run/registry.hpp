@@ -33,6 +33,7 @@ struct TaggedSessions {
   bool other_address;  // such a session, from another address and without a pooler's suffix
   bool other_login;    // with the tag, but another role or database
   bool untagged;       // one that may be the worker's: same role and address, and started later
+  std::string untagged_name;  // the application_name of such a session
 };
 
 // Every call is one statement without session state, can be repeated, and throws StoreError.

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 
 #include "cli/log.hpp"
+#include "cli/run/tag_url.hpp"
 
 namespace ql3::cli::wrapper {
 
@@ -42,11 +44,9 @@ void TagCheck::run(const std::vector<std::string>& tables) {
         "ql3 run; set --dsn or QL3_DSN to the worker's");
   } else if (is_overdue) {
     warned_ = true;
-    log::warn(
-        "the worker is unprotected until a connection has the application_name {}: if its driver "
-        "ignores PGAPPNAME, pass --tag-url; neither the application nor a pooler may set another "
-        "name",
-        launch_.self.tag);
+    const char* const url = std::getenv("DATABASE_URL");
+    log::warn("the worker is unprotected until a connection has the application_name {}: {}",
+              launch_.self.tag, tag_remedy(sessions.untagged_name, url == nullptr ? "" : url));
   }
 }
 

@@ -1,31 +1,72 @@
 #include "cli/run/tag_url.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
+#include <optional>
+#include <utility>
 
 #include <fmt/format.h>
 
+#include "cli/run/tag_dotnet.hpp"
+#include "client/input/typed_text.hpp"
+
 namespace ql3::cli::wrapper {
 
-bool url_rejects_tag(std::string_view url) {
-  return url.substr(0, url.find("://")).ends_with("+asyncpg");
+namespace {
+
+// docs/drivers.md has the same lines.
+constexpr std::string_view sqlalchemy_remedy =
+    "SQLAlchemy with asyncpg needs "
+    R"(connect_args={"server_settings": {"application_name": os.environ.get("PGAPPNAME", "")}})";
+constexpr std::string_view ecto_remedy =
+    R"(Ecto needs parameters: [application_name: System.get_env("PGAPPNAME", "")])";
+constexpr std::string_view dbos_remedy =
+    R"(DBOS needs "db_engine_kwargs": )"
+    R"({"connect_args": {"application_name": os.environ.get("PGAPPNAME", "")}})";
+
+// In lower case, with the prefixes of JDBC, as in "jdbc:p6spy:postgresql". Empty if there is none.
+std::string scheme_of_worker_url(std::string_view url) {
+  const std::string lower = input::lower_case(url);
+  if (lower.starts_with("jdbc:postgresql:")) return "jdbc:postgresql";  // "//" is optional
+  const std::size_t end = lower.find("://");
+  const bool is_url = end != std::string::npos &&
+                      lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789+-._:") > end;
+  return is_url ? lower.substr(0, end) : "";
 }
 
-std::optional<std::string> tagged_url(std::string_view url, std::string_view name) {
-  const bool is_jdbc = url.starts_with("jdbc:");
-  const std::string_view key = is_jdbc ? "ApplicationName=" : "application_name=";
-  const std::size_t scheme_end = url.find("://");
-  if (scheme_end == std::string_view::npos || url.find_first_of("= ") < scheme_end) {
-    return std::nullopt;
-  }
-  // libpq accepts a "?" in the password.
-  std::size_t host = url.find_first_of("@/", scheme_end + 3);
-  if (host == std::string_view::npos || url[host] != '@') host = scheme_end;
-  std::size_t separator = std::min(url.find('?', host), url.size());
+// SQLAlchemy passes a URL's parameters to asyncpg as keyword arguments, and this one is a
+// TypeError. Ecto ignores the parameter, and its older releases reject it.
+std::string_view remedy_in_code(std::string_view scheme) {
+  if (scheme.ends_with("+asyncpg")) return sqlalchemy_remedy;
+  return scheme == "ecto" ? ecto_remedy : "";
+}
 
-  std::string tagged = fmt::format("{}?", url.substr(0, separator));
+// Frameworks have many spellings, such as postgis, pgsql and postgresql+psycopg. node-postgres
+// uses "socket".
+bool names_postgresql(std::string_view scheme) {
+  if (scheme.find(':') != std::string_view::npos) return false;
+  scheme = scheme.substr(0, scheme.find('+'));
+  constexpr std::array parts = {"postg", "pg", "psql", "timescale", "socket"};
+  return std::ranges::any_of(
+      parts, [scheme](const char* part) { return scheme.find(part) != std::string_view::npos; });
+}
+
+// The position of the query, or the URL's length. libpq and SQLAlchemy accept a "?" in the
+// password, so drivers disagree about "postgres://a?b=c@d", and nothing is returned.
+std::optional<std::size_t> query_position(std::string_view url) {
+  const std::size_t mark = std::min(url.find('?'), url.size());
+  const std::size_t at_sign = url.find('@');
+  if (at_sign == std::string_view::npos || at_sign < mark) return mark;
+  if (url.find('=', mark) > at_sign) return std::min(url.find('?', at_sign), url.size());
+  if (url.find('/', url.find("://") + 3) < mark) return mark;
+  return std::nullopt;
+}
+
+std::string with_name_parameter(std::string_view url, std::size_t separator, std::string_view key,
+                                std::string_view name) {
   // First, so that it cannot end up in a fragment.
-  tagged += key;
+  std::string tagged = fmt::format("{}?{}", url.substr(0, separator), key);
   for (const char c : name) {
     const auto byte = static_cast<unsigned char>(c);
     tagged += std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
@@ -36,11 +77,49 @@ std::optional<std::string> tagged_url(std::string_view url, std::string_view nam
     const std::string_view parameter = url.substr(begin, separator - begin);
     if (!parameter.empty() && !parameter.starts_with(key)) tagged += fmt::format("&{}", parameter);
   }
+  return tagged;
+}
+
+std::string tagged_jdbc_url(std::string_view url, std::string_view name) {
+  const std::size_t query = std::min(url.find('?'), url.size());
+  std::string tagged = with_name_parameter(url, query, "ApplicationName=", name);
   // Without this, older pgjdbc releases set the name after connecting, as a pooler would.
-  if (is_jdbc && tagged.find("&assumeMinServerVersion=") == std::string::npos) {
+  if (tagged.find("&assumeMinServerVersion=") == std::string::npos) {
     tagged += "&assumeMinServerVersion=13";
   }
   return tagged;
+}
+
+}  // namespace
+
+TaggedUrl tagged_url(std::string_view url, std::string_view name) {
+  // A secret that was read from a file often ends with a newline, which the application removes.
+  const std::string_view text = url.substr(0, url.find_last_not_of("\r\n") + 1);
+  const std::string_view line_end = url.substr(text.size());
+
+  const std::string scheme = scheme_of_worker_url(text);
+  if (scheme.empty()) {
+    if (auto tagged = tagged_dotnet_string(text, name)) return {std::move(*tagged), {}};
+    return {{}, "is not a URL or a .NET connection string"};
+  }
+  if (const std::string_view remedy = remedy_in_code(scheme); !remedy.empty()) {
+    return {{}, fmt::format("is unchanged, because {}", remedy)};
+  }
+  if (scheme.starts_with("jdbc") && scheme.find(":postgresql") != std::string::npos) {
+    return {tagged_jdbc_url(text, name).append(line_end), {}};
+  }
+  if (!names_postgresql(scheme)) return {{}, "is not a URL of a known PostgreSQL driver"};
+  const auto query = query_position(text);
+  if (!query) return {{}, "is ambiguous: write ? in a password as %3F, and @ as %40"};
+  return {with_name_parameter(text, *query, "application_name=", name).append(line_end), {}};
+}
+
+std::string tag_remedy(std::string_view session_name, std::string_view url) {
+  std::string_view remedy = remedy_in_code(scheme_of_worker_url(url));
+  if (session_name.starts_with("dbos_transact")) remedy = dbos_remedy;
+  if (!remedy.empty()) return std::string(remedy);
+  return "if its driver ignores PGAPPNAME, pass --tag-url; neither the application nor a pooler "
+         "may set another name (docs/drivers.md)";
 }
 
 }  // namespace ql3::cli::wrapper
