@@ -1,0 +1,59 @@
+<?php
+// A Laravel application with one job. test/t/lib/libraries.py describes the commands.
+require 'Illuminate/autoload.php';
+
+use Illuminate\Contracts\Debug\ExceptionHandler;
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Foundation\Application;
+use Illuminate\Support\Facades\Facade;
+
+class Hold implements ShouldQueue
+{
+    public function __construct(public string $name)
+    {
+    }
+
+    public function handle(): void
+    {
+        file_put_contents($this->name, getenv('WORKER') . "\n", FILE_APPEND);
+        while (!file_exists("$this->name.finish")) {
+            usleep(100000);
+        }
+    }
+
+    public function failed(Throwable $error): void
+    {
+        file_put_contents("$this->name.failed", get_class($error) . "\n");
+    }
+}
+
+$app = new Application(getcwd());
+$app->instance('config', new Illuminate\Config\Repository([
+    'cache' => ['default' => 'array', 'stores' => ['array' => ['driver' => 'array']]],
+    'logging' => ['default' => 'errors', 'channels' => ['errors' => ['driver' => 'errorlog']]],
+    'database' => ['default' => 'main', 'connections' => [
+        'main' => ['driver' => 'pgsql', 'database' => getenv('PGDATABASE'), 'username' => getenv('PGUSER')]]],
+    'queue' => ['default' => 'database', 'failed' => ['driver' => 'null'], 'connections' => [
+        'database' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default', 'retry_after' => 3600]]],
+]));
+$app->singleton(ExceptionHandler::class, Illuminate\Foundation\Exceptions\Handler::class);
+Facade::setFacadeApplication($app);
+foreach (['Bus', 'Cache', 'Database', 'Queue'] as $component) {
+    $app->register("Illuminate\\$component\\{$component}ServiceProvider");
+}
+$app->boot();
+
+if ($argv[1] === 'install') {
+    // The migration that "artisan queue:table" writes.
+    $stub = file_get_contents('Illuminate/Queue/Console/stubs/jobs.stub', use_include_path: true);
+    eval('?>' . strtr($stub, ['{{tableClassName}}' => 'Jobs', '{{table}}' => 'jobs']));
+    (new CreateJobsTable())->up();
+}
+foreach (array_slice($argv, 2) as $name) {
+    $app['queue']->push(new Hold($name));
+}
+if ($argv[1] === 'work') {
+    $artisan = new Illuminate\Console\Application($app, $app['events'], $app->version());
+    $artisan->add(new Illuminate\Queue\Console\WorkCommand($app['queue.worker'], $app['cache.store']));
+    exit($artisan->call('queue:work', ['--tries' => getenv('TRIES'), '--sleep' => 1, '--timeout' => 3000]));
+}

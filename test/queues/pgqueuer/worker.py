@@ -1,0 +1,36 @@
+"""A pgqueuer application with one entrypoint. test/t/lib/libraries.py describes the commands."""
+
+import asyncio
+import os
+import sys
+from datetime import timedelta
+from pathlib import Path
+
+import asyncpg
+from pgqueuer import AsyncpgDriver, Queries, QueueManager
+
+
+async def main(command, *jobs):
+    queries = Queries(AsyncpgDriver(await asyncpg.connect(os.environ["DATABASE_URL"])))
+    if command == "install":
+        await queries.install()
+    for job in jobs:
+        await queries.enqueue("hold", job.encode())
+    if command != "work":
+        return
+    manager = QueueManager(queries)
+
+    @manager.entrypoint("hold")
+    async def hold(job):
+        name = job.payload.decode()
+        with open(name, "a", encoding="ascii") as starts:
+            print(os.environ["WORKER"], file=starts)
+        while not Path(f"{name}.finish").exists():
+            await asyncio.sleep(0.1)
+
+    # Neither polling nor pgqueuer's own recovery may start a job during the test.
+    hour = timedelta(hours=1)
+    await manager.run(batch_size=1, dequeue_timeout=hour, heartbeat_timeout=hour)
+
+
+asyncio.run(main(*sys.argv[1:]))
