@@ -115,7 +115,7 @@ class Deployment(contextlib.AbstractContextManager):
     def running(self, version, *words, **options):
         """A watcher or a supervisor."""
         process = self.start(version, *words, **options)
-        until(lambda: "pass 1:" in process.output() or process.poll() is not None, "the first pass")
+        until(lambda: any(word in process.output() for word in ("pass 1:", "first check ")) or process.poll() is not None, "the first pass")
         assert process.poll() is None, f"{version.name}: ql3 {words} exited: {process.output()[-1000:]}"
         yield process
         process.terminate()
