@@ -16,6 +16,8 @@ const pool = new pg.Pool(what === "own-pool" ? identity : {});
 const boss = new PgBoss({
   host: process.env.PGHOST,
   ...(tuned ? { superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 } : {}),
+  // Maintenance can deadlock with the creation of a queue's partition.
+  ...(what === "dead-letter" ? { supervise: false, schedule: false } : {}),
   ...(PgBoss.prototype.getInstances ? {} : identity),
   ...(what === "own-pool" ? { db: { executeSql: (text, values) => pool.query(text, values) } } : {}),
 });
