@@ -86,8 +86,9 @@ contract: pgroot ## record the expected catalog in src/pg/*.contract, and the re
 errors: ## write docs/errors.md from the sources
 	@test/tools/errors_page >build/errors.md && cp build/errors.md docs/errors.md
 
-pages: pgroot errors ## update the function reference and the example output in docs/
+pages: pgroot errors ## update the generated references and the example output in docs/
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/docs --write
+	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/reference --write
 
 format: deps-lint ## format the C++ sources with clang-format
 	@find src demo examples test -name '*.[ch]pp' -print0 | xargs -0 -n 16 -P $(JOBS) clang-format -i
@@ -189,7 +190,7 @@ EXTRA ?=
 bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
 	+@$(again) $(parallel) pgroot
 	@bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
-		$(if $(filter full,$(SCALE)),--out docs/performance --document docs/performance.md,--out build/bench)
+		$(if $(filter full,$(SCALE)),--out test/bench/results --document docs/performance.md,--out build/bench)
 	+@$(if $(SCENES),,$(again) bench-standalone)
 
 BENCHMARKS ?=
