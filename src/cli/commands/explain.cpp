@@ -7,8 +7,9 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
-#include "cli/oncall/jobs.hpp"
+#include "cli/oncall/job_details.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
 #include "client/store_error.hpp"
@@ -40,7 +41,10 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
     return {options.id,
             fmt::format("Job {} cannot be checked: {}.", options.id, error.server().message)};
   }
-  if (!job) return {options.id, oncall::summary_of_unlisted(options.id)};
+  const auto loop = oncall::read_crash_loop(connection, options.kind, options.id);
+  if (!job) {
+    return {options.id, loop ? summary_of(*loop, false) : oncall::summary_of_unlisted(options.id)};
+  }
   Briefing briefing{job->id,
                     summary_of(*job),
                     {{"worker", job->worker.name},
@@ -48,6 +52,14 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                      {"evidence", job->reason},
                      {"checked", oncall::ago(job->check_age)}},
                     suggestions_for(*job)};
+  if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);
+  if (job->state != "alive" && !job->advice.empty())
+    briefing.evidence.emplace_back("note", job->advice);
+  if (loop && job->state != "parked") {
+    briefing.summary += " " + summary_of(*loop, true);
+    briefing.suggestions.push_back(
+        {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});
+  }
   if (job->state == "unknown" && !job->worker.host.empty()) {
     briefing.suggestions.push_back({"If the whole host is gone",
                                     "requeue",

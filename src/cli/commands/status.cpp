@@ -25,6 +25,12 @@ namespace {
 
 constexpr Clock::Length limit = std::chrono::seconds(10);
 
+struct StatusOptions {
+  DatabaseOptions database;
+  bool check = false;
+  std::optional<Milliseconds> max_age;
+};
+
 // The JSON key "kinds": the oldest jobs of each kind by the state of their claim.
 struct KindStatus {
   std::map<std::string, int, std::less<>> by_state;
@@ -71,8 +77,9 @@ LiveJobs oldest_live_jobs(Connection& connection, const oncall::Overview& overvi
   LiveJobs live;
   for (const auto& [kind, counts] : overview.kinds) {
     if (counts.unreadable || counts.jobs.at("alive") == 0) continue;
-    for (const oncall::Job& job :
-         oncall::read_jobs(connection, {.kind = kind, .state = "alive", .limit = page_size_max})) {
+    for (const oncall::Job& job : oncall::read_jobs(
+             connection,
+             {.kind = kind, .state = "alive", .limit = page_size_max, .with_details = false})) {
       live.emplace(kind, job.id);
     }
   }
@@ -136,21 +143,29 @@ void print_status_json(const Seen& seen, const oncall::Overview& overview) {
   fmt::print("{}\n", json_text(json));
 }
 
+bool has_unmirrored_jobs(const oncall::Overview& overview) {
+  return std::ranges::any_of(overview.kinds,
+                             [](const auto& each) { return each.second.unmirrored > 0; });
+}
+
 void print_status_text(const Seen& seen, const oncall::Overview& overview, const std::string& dsn) {
   fmt::print("{} (server: {})\n", overview.headline(),
              seen.writable ? "primary" : "standby or read-only, may lag");
   if (!overview.kinds.empty()) print_counts(overview);
   if (seen.unattached) {
     fmt::print("no source of your own is attached\n");
-  } else if (seen.sources && seen.kinds.empty() && overview.notes.empty()) {
+  } else if (seen.sources && seen.kinds.empty() && overview.notes.empty() &&
+             !has_unmirrored_jobs(overview)) {
     fmt::print("every attached source was read and lists nothing\n");
   }
   print_job_problems(overview, dsn);
+  print_oldest_jobs(overview, dsn);
   if (seen.views) {
     print_sections(*seen.views, dsn);
   } else {
     fmt::print(
-        "dispatches and halts are not checked: that requires the observer or operator profile\n");
+        "crash loops, dispatches and halts are not checked: that requires the observer or "
+        "operator profile\n");
   }
 }
 
@@ -163,7 +178,8 @@ bool is_writable(Connection& connection) {
       .boolean(0, 0);
 }
 
-int status(const DatabaseOptions& options, bool check) {
+int status(const StatusOptions& given) {
+  const DatabaseOptions& options = given.database;
   ConnectionOptions connection = connection_to(options, "ql3 status");
   // Looking works on a standby too.
   connection.read_write = false;
@@ -172,7 +188,10 @@ int status(const DatabaseOptions& options, bool check) {
   PgCandidateSource source(std::move(connection));
   Seen seen;
   seen.views = read_sections(reading);
-  const oncall::Overview overview = oncall::read_overview(reading);
+  oncall::OverviewOptions wanted{.oldest_jobs = 3};
+  if (given.max_age)
+    wanted.max_age = std::chrono::ceil<std::chrono::seconds>(*given.max_age).count();
+  const oncall::Overview overview = oncall::read_overview(reading, wanted);
   const LiveJobs live = options.json ? oldest_live_jobs(reading, overview) : LiveJobs();
   try {
     seen.kinds = look(source, live, seen.writable, seen.has_more);
@@ -187,19 +206,21 @@ int status(const DatabaseOptions& options, bool check) {
   } else {
     print_status_text(seen, overview, options.dsn);
   }
-  return check && !overview.problems.empty() ? not_converged : done;
+  return given.check && !overview.problems.empty() ? not_converged : done;
+}
+
+Run declare_status(CLI::App& app) {
+  const auto options = std::make_shared<StatusOptions>();
+  add_database_options(app, options->database);
+  app.add_flag("--check", options->check, "exit with status 1 if anything needs attention");
+  add_duration(app, "--max-age", options->max_age, std::chrono::seconds(1), std::chrono::days(365),
+               "a job that has run for longer needs attention");
+  app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
+  return [options] { return status(*options); };
 }
 
 const Command status_command(Group::first_day, "status", "summarize jobs, claims and dispatches",
-                             {DatabaseUrl::fallback, UnderWatch::read}, [](CLI::App& app) -> Run {
-                               const auto options = std::make_shared<DatabaseOptions>();
-                               add_database_options(app, *options);
-                               const auto check = std::make_shared<bool>(false);
-                               app.add_flag("--check", *check,
-                                            "exit with status 1 if anything needs attention");
-                               app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
-                               return [options, check] { return status(*options, *check); };
-                             });
+                             {DatabaseUrl::fallback, UnderWatch::read}, declare_status);
 
 }  // namespace
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/oncall/wording.hpp"
+#include "cli/oncall/crash_loops.hpp"
 #include "cli/output.hpp"
 #include "client/store_error.hpp"
 #include "core/parking.hpp"
@@ -20,7 +20,7 @@ constexpr std::size_t cell_width = 60;
 struct Query {
   const char* name;
   const char* title;
-  const char* statement;
+  std::string statement;
   std::vector<std::string> columns;
   decltype(Section::next) next = nullptr;
 };
@@ -99,15 +99,11 @@ const Query queries[] = {
      "",
      failing_jobs_statement,
      {"kind", "id", "state", "failures", "parks_at", "detail"}},
-    // Only recent history is read, so the cost does not grow with it.
     {"crash_loops",
      "jobs that keep killing workers",
-     "SELECT kind, id, pg_catalog.count(*), EXTRACT(epoch FROM"
-     " pg_catalog.statement_timestamp() - pg_catalog.max(judged_at))::bigint"
-     " FROM (SELECT kind, id, verdict, result, judged_at FROM ql3.history LIMIT 10000) AS recent"
-     " WHERE verdict = 'not_running' AND result = 'concluded'"
-     " AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'"
-     " GROUP BY kind, id HAVING pg_catalog.count(*) > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
+     "SELECT kind, id, deaths, " + oncall::age_of("last_death") + " FROM (" +
+         oncall::recent_deaths_query +
+         ") AS jobs WHERE deaths > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
      {"kind", "id", "deaths", "since_last"},
      next_of_job},
     {"dispatches",
@@ -172,7 +168,7 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
     Section section{query.name, query.title, query.columns, nlohmann::ordered_json::array(),
                     query.next};
     try {
-      const Result rows = connection.query(query.statement, {}, view_limit);
+      const Result rows = connection.query(query.statement.c_str(), {}, view_limit);
       for (int row = 0; row < rows.rows(); ++row) {
         nlohmann::ordered_json one;
         for (std::size_t at = 0; at < query.columns.size(); ++at) {

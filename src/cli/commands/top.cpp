@@ -167,7 +167,7 @@ int top(const TopOptions& options) {
 }
 
 const Command top_command(
-    Group::targets, "top", "monitor claimed, waiting and parked jobs and open dispatches",
+    Group::targets, "top", "monitor the oldest jobs, problem jobs and open dispatches",
     {DatabaseUrl::fallback, UnderWatch::read}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<TopOptions>();
       add_duration(app, "--interval", options->interval, Milliseconds(250), std::chrono::hours(1),

@@ -5,21 +5,34 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/oncall/job_details.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3::cli::oncall {
 
+namespace {
+
+constexpr const char* unrecorded_worker = "not recorded";
+
+// `typed` is a host, or a worker as ql3 explain prints it. `host` is its normalized form.
+bool is_on_host(const WorkerLabel& worker, const std::string& typed, const std::string& host) {
+  if (host.empty()) return false;
+  return worker.host == host || (worker.name == typed && typed != unrecorded_worker);
+}
+
+}  // namespace
+
 WorkerLabel label_worker(const std::string& identity) {
   const Worker worker = worker_of_columns(identity);
   const std::string& host = worker.host.empty() ? worker.pod : worker.host;
-  WorkerLabel label{host, normalized_host(host), !worker.incarnation_state.empty()};
+  WorkerLabel label{host, normalized_host(host), !worker.incarnation_state.empty(), identity};
   if (worker.pid != 0) label.name += fmt::format(":{}", worker.pid);
   const auto columns = nlohmann::json::parse(identity, nullptr, false);
   if (const auto name = columns.find("worker_name"); name != columns.end() && name->is_string()) {
     label.name = name->get<std::string>();
   }
   if (label.name.empty()) label.name = worker.incarnation;
-  if (label.name.empty()) label.name = "not recorded";
+  if (label.name.empty()) label.name = unrecorded_worker;
   return label;
 }
 
@@ -36,7 +49,8 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   }
   const std::vector<Row> rows = fetch(
       connection,
-      fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force"
+      fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force,"
+                  " pg_catalog.to_jsonb(lost_at) #>> '{{}}'"
                   " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
                   " $6::integer)",
                   age_of("checked_at"), age_of("lost_at")),
@@ -47,15 +61,16 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   for (const Row& row : rows) {
     const auto [worker, is_new] = workers.try_emplace(row[2]);
     if (is_new) worker->second = label_worker(row[2]);
-    if (filter.host && (host.empty() || worker->second.host != host)) continue;
+    if (filter.host && !is_on_host(worker->second, *filter.host, host)) continue;
     if (to_skip > 0) {
       --to_skip;
       continue;
     }
     jobs.push_back({filter.kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5),
-                    row[6], row[7], row.number(8), row.flag(9)});
+                    row[6], row[7], row.number(8), row.flag(9), row[10]});
     if (jobs.size() == filter.limit) break;
   }
+  if (filter.with_details) add_details(connection, jobs);
   return jobs;
 }
 
@@ -68,23 +83,41 @@ std::optional<Job> read_job(Connection& connection, const std::string& kind,
 
 std::string summary_of(const Job& job) {
   static const std::map<std::string, std::string> meanings = {
-      {"alive", "its worker is running, and no action is needed"},
+      {"alive", "its worker is running, but ql3 cannot tell whether the job makes progress"},
       {"unchecked", "there is no current check of its worker"},
       {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "supervisors skip it until an operator releases or requeues it"}};
+  // The wrapper renews its lease also while the worker hangs, or after one of its children died.
+  const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run holds");
   return fmt::format(
-      "Job {} is {}: {}{}.", job.id, job.state, meanings.at(job.state),
-      job.state == "parked" && job.was_alive() ? "; its worker was alive at the last check" : "");
+      "Job {} is {}: {}{}. It has run for {}.", name_of(job), job.state,
+      only_wrapper ? "only the ql3 run wrapper of its worker is known to be running"
+                   : meanings.at(job.state),
+      job.state == "parked" && job.was_alive() ? "; its worker was alive at the last check" : "",
+      age_text(job));
 }
 
 std::string summary_of_unlisted(const std::string& id) {
+  const std::string hint = id_hint(id);
+  if (!hint.empty()) return fmt::format("Job {} is not listed by its source. {}", id, hint);
   return fmt::format("Job {} is not listed by its source, so there is nothing to recover.", id);
 }
 
+std::optional<Suggestion> stop_suggestion(const Job& job) {
+  if (job.state != "alive" || !job.worker.tagged) return std::nullopt;
+  Suggestion stop{"If the job is stuck",
+                  "requeue",
+                  {job.kind, job.id},
+                  {"--stop-worker", "--reason", "the job is stuck"}};
+  if (!job.attempt.empty()) stop.options.insert(stop.options.end(), {"--attempt", job.attempt});
+  return stop;
+}
+
 std::vector<Suggestion> suggestions_for(const Job& job) {
-  if (job.state == "alive") return {};
   std::vector<Suggestion> all;
+  if (const auto stop = stop_suggestion(job)) all.push_back(*stop);
+  if (job.state == "alive") return all;
   if (job.state == "parked") {
     all.push_back({"To have it checked again",
                    "release",

@@ -14,6 +14,7 @@ struct WorkerLabel {
   std::string name;
   std::string host;     // empty if the worker names none
   bool tagged = false;  // it runs under a registered ql3 run
+  std::string identity = {};
 };
 
 // `identity` is the JSON text that the server reports as the worker.
@@ -31,6 +32,11 @@ struct Job {
   std::string attempt;
   std::int64_t version = 0;
   bool needs_force = true;
+  std::string lost_at = {};  // in ISO 8601
+  // See job_details.hpp.
+  std::string type = {};
+  std::string advice = {};
+  std::string wrapper_host = {};
 
   bool was_alive() const { return needs_force && check_age; }
 };
@@ -40,9 +46,10 @@ struct JobFilter {
   Parameter id = {};
   Parameter state = {};
   Parameter search = {};
-  Parameter host = {};
+  Parameter host = {};  // or the whole name of one worker
   std::size_t offset = 0;
   std::optional<std::size_t> limit = {};
+  bool with_details = true;
 };
 
 std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter);
@@ -52,6 +59,8 @@ std::optional<Job> read_job(Connection& connection, const std::string& kind, con
 std::string summary_of(const Job& job);
 std::string summary_of_unlisted(const std::string& id);
 std::vector<Suggestion> suggestions_for(const Job& job);
+// Nothing unless the job is alive under ql3 run.
+std::optional<Suggestion> stop_suggestion(const Job& job);
 
 // Returns the result of ql3_requeue for `job.attempt`.
 std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force);

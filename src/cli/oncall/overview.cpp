@@ -6,7 +6,11 @@
 #include <fmt/format.h>
 
 #include "cli/control/routing.hpp"
+#include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/job_details.hpp"
+#include "cli/oncall/unmirrored.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -105,8 +109,11 @@ void add_unmirrored_jobs(Connection& connection, Overview& overview) {
     counts.jobs[current ? "alive" : "unchecked"] += row.number(1);
     counts.unmirrored = row.number(1);
     if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
-    overview.notes.push_back(row[0] + ": ql3 watch counts healthy jobs, but does not list them");
-    if (row.has(3) && row.number(3) > 0) {
+    counts.hides_ages = hides_ages(row);
+    if (counts.hides_ages) {
+      overview.notes.push_back(row[0] + ": upgrade ql3 watch to see the ages of healthy jobs");
+    }
+    if (leaves_jobs_out(row)) {
       counts.jobs["unchecked"] += row.number(3);
       overview.more_problems = true;
       overview.notes.push_back(
@@ -161,52 +168,147 @@ void read_dispatch_problems(Connection& connection, Overview& overview) {
   }
 }
 
+void add_oldest_jobs(Connection& connection, Overview& overview, std::size_t limit) {
+  for (auto& [kind, counts] : overview.kinds) {
+    const bool is_idle =
+        std::ranges::all_of(counts.jobs, [](const auto& each) { return each.second == 0; });
+    if (counts.unreadable || is_idle) continue;
+    try {
+      counts.oldest = read_oldest_jobs(connection, kind, limit);
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::not_possible) throw;
+      counts.unreadable = true;
+      overview.problems.push_back({Problem::Scope::system,
+                                   kind,
+                                   "unreadable",
+                                   "Cannot read the source of " + kind,
+                                   error.server().message,
+                                   {{}, "ready", {}}});
+    }
+    // Without a current report, a watcher's last result for a job is out of date.
+    for (Job& job : counts.oldest) {
+      if (job.state == "alive" && counts.jobs.at("alive") == 0) job.state = "unchecked";
+    }
+  }
+}
+
+void add_age_problems(Overview& overview, std::int64_t max_age) {
+  for (const auto& [kind, counts] : overview.kinds) {
+    if (counts.hides_ages) {
+      overview.problems.push_back({Problem::Scope::system,
+                                   kind,
+                                   "unreadable",
+                                   "Cannot see the ages of the jobs of " + kind,
+                                   "its watcher is of version 1.1.0",
+                                   {{}, "watch", {}, {"--help"}}});
+    }
+    if (counts.oldest.empty() || counts.oldest.front().age <= max_age) continue;
+    const Job& job = counts.oldest.front();
+    overview.problems.push_back(
+        {Problem::Scope::jobs,
+         kind,
+         "long_running",
+         fmt::format("Job {} of kind {} has run for {}", name_of(job), kind, age_text(job)),
+         "the limit is " + duration_text(max_age),
+         {{}, "explain", {kind, job.id}},
+         job.id,
+         job.worker.host});
+  }
+}
+
+void add_crash_loops(Connection& connection, Overview& overview) {
+  for (const CrashLoop& loop : read_crash_loops(connection)) {
+    if (!overview.kinds.contains(loop.kind)) continue;
+    overview.problems.push_back(
+        {Problem::Scope::jobs,
+         loop.kind,
+         "crash_loop",
+         fmt::format("{} of kind {} in a crash loop", counted(loop.jobs, "job"), loop.kind),
+         fmt::format("job {}: {}", loop.id, deaths_text(loop)),
+         {{}, "explain", {loop.kind, loop.id}},
+         loop.id,
+         {},
+         loop.jobs});
+  }
+}
+
+// Each takes a lookup, so only the first few groups get one.
+void add_examples(Connection& connection, Overview& overview) {
+  int room = 6;
+  for (Problem& problem : overview.problems) {
+    if (problem.scope != Problem::Scope::jobs) continue;
+    const KindCounts& counts = overview.kinds.at(problem.kind);
+    if (counts.unreadable || !counts.jobs.contains(problem.state) || room-- <= 0) continue;
+    try {
+      const std::optional<Job> job = read_job(connection, problem.kind, problem.id);
+      if (!job) continue;
+      problem.example = (problem.count == 1 ? "job " : "such as job ") + name_and_age(*job);
+      problem.advice = job->advice;
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::not_possible) throw;
+    }
+  }
+}
+
+// What is known if nothing needs attention.
+std::string checked_summary(const std::map<std::string, KindCounts>& kinds) {
+  if (kinds.empty()) return "Nothing needs attention; no jobs were checked";
+  std::int64_t alive = 0;
+  std::int64_t unchecked = 0;
+  Seconds oldest;
+  bool ages_known = true;
+  for (const auto& [kind, counts] : kinds) {
+    alive += counts.jobs.at("alive");
+    unchecked += counts.jobs.at("unchecked");
+    oldest = std::max(oldest, counts.oldest_age());
+    ages_known = ages_known && counts.oldest_age().has_value();
+  }
+  if (alive + unchecked == 0) return "No job is running";
+  std::string text = unchecked == 0 ? "No job has a dead worker"
+                                    : fmt::format("No dead worker was found, with {} unchecked",
+                                                  counted(unchecked, "job"));
+  if (ages_known && oldest) text += "; the oldest has run for " + duration_text(*oldest);
+  return text;
+}
+
 }  // namespace
+
+Seconds KindCounts::oldest_age() const {
+  if (unreadable || hides_ages) return std::nullopt;
+  if (oldest.empty()) return 0;
+  const Seconds age = oldest.front().age;
+  return age ? Seconds(std::max<std::int64_t>(*age, 0)) : std::nullopt;
+}
 
 std::string KindCounts::count_text(const std::string& state) const {
   return unreadable ? "?" : fmt::format("{}{}", jobs.at(state), capped ? "+" : "");
 }
 
 std::string Overview::headline() const {
-  if (problems.empty()) return more_problems ? "No problem among the oldest jobs" : "All clear";
+  if (problems.empty())
+    return more_problems ? "No problem among the oldest jobs" : checked_summary(kinds);
   if (problems.size() == 1 && !more_problems) return "1 item needs attention";
   return fmt::format("{}{} items need attention", problems.size(), more_problems ? "+" : "");
 }
 
-// Reading a relation can run its owner's code, so the owner must be a role that the caller trusts
-// anyway.
-std::vector<Row> read_unmirrored_jobs(Connection& connection) {
-  const char* const find_trusted =
-      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n,"
-      " pg_catalog.pg_extension AS e WHERE n.oid = c.relnamespace AND n.nspname = 'ql3_watch'"
-      " AND c.relname = 'unmirrored_jobs' AND e.extname = 'ql3' AND n.nspowner = c.relowner"
-      " AND pg_catalog.has_schema_privilege(n.oid, 'USAGE')"
-      " AND pg_catalog.has_table_privilege(c.oid, 'SELECT')"
-      " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
-      " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
-  if (fetch(connection, find_trusted).empty()) return {};
-  // A watcher of version 1.1.0 creates the view without the last two columns.
-  return fetch(
-      connection,
-      "SELECT kind, jobs, " + age_of("counted_at") +
-          ", pg_catalog.to_jsonb(u) ->> 'left_out',"
-          " pg_catalog.to_jsonb(u) ->> 'checked_elsewhere' FROM ql3_watch.unmirrored_jobs AS u");
-}
-
-Overview read_job_overview(Connection& connection) {
+Overview read_job_overview(Connection& connection, std::size_t oldest_jobs) {
   Overview overview;
   read_job_groups(connection, overview);
   add_unmirrored_jobs(connection, overview);
+  add_oldest_jobs(connection, overview, oldest_jobs);
   return overview;
 }
 
-Overview read_overview(Connection& connection) {
-  Overview overview = read_job_overview(connection);
+Overview read_overview(Connection& connection, const OverviewOptions& options) {
+  Overview overview = read_job_overview(connection, options.oldest_jobs);
+  if (options.max_age) add_age_problems(overview, *options.max_age);
+  add_crash_loops(connection, overview);
   read_dispatch_problems(connection, overview);
   std::stable_sort(overview.problems.begin(), overview.problems.end(),
                    [](const Problem& a, const Problem& b) {
                      return std::tie(a.scope, b.count) < std::tie(b.scope, a.count);
                    });
+  add_examples(connection, overview);
   for (const auto& [kind, counts] : overview.kinds) {
     overview.more_problems |= counts.capped;
     if (counts.capped)

@@ -17,6 +17,11 @@ struct KindCounts {
   bool paused = false;
   bool unreadable = false;
   bool capped = false;
+  bool hides_ages = false;       // an old watcher reports none for healthy jobs
+  std::vector<Job> oldest = {};  // oldest first
+
+  // Nothing if it is not known, and 0 without jobs.
+  Seconds oldest_age() const;
 
   // "12", "250000+", or "?" if the source is unreadable.
   std::string count_text(const std::string& state) const;
@@ -36,6 +41,8 @@ struct Problem {
   std::string host = {};
   std::int64_t count = 1;
   Seconds check_age = {};
+  std::string example = {};  // that job, with its type and age
+  std::string advice = {};   // from its source
 };
 
 struct Overview {
@@ -45,15 +52,17 @@ struct Overview {
   bool sees_dispatches = false;
   std::vector<std::string> notes;
 
-  // "All clear" or "3 items need attention".
+  // "3 items need attention", or else what was checked.
   std::string headline() const;
 };
 
-Overview read_overview(Connection& connection);
-// The part about jobs, without dispatches.
-Overview read_job_overview(Connection& connection);
+struct OverviewOptions {
+  std::size_t oldest_jobs = 5;  // of each kind
+  Seconds max_age = {};         // an older job needs attention
+};
 
-// The healthy jobs that ql3 watch counts but does not list, as rows of kind, jobs and age.
-std::vector<Row> read_unmirrored_jobs(Connection& connection);
+Overview read_overview(Connection& connection, const OverviewOptions& options = {});
+// Only the counts and the oldest jobs.
+Overview read_job_overview(Connection& connection, std::size_t oldest_jobs = 1);
 
 }  // namespace ql3::cli::oncall

@@ -1,8 +1,11 @@
 #include "cli/oncall/overview_output.hpp"
 
+#include <utility>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/oncall/job_details.hpp"
 #include "cli/output.hpp"
 
 namespace ql3::cli::oncall {
@@ -25,15 +28,51 @@ void print_job_problems(const Overview& overview, const std::string& dsn) {
   int groups = 0;
   for (const Problem& problem : overview.problems) {
     if (problem.kind == "dispatch") continue;
-    if (problem.scope == Problem::Scope::jobs && ++groups > groups_shown) continue;
-    fmt::print("{}{}: {}\n    next: {}\n", printable(problem.title),
+    // A kind has at most one crash loop and one long job, which many groups must not push out.
+    const bool is_group = problem.scope == Problem::Scope::jobs && problem.state != "crash_loop" &&
+                          problem.state != "long_running";
+    if (is_group && ++groups > groups_shown) continue;
+    fmt::print("{}{}{}: {}\n", printable(problem.title),
+               problem.example.empty() ? "" : ", " + printable(problem.example),
                problem.check_age ? ", checked " + ago(problem.check_age) : "",
-               printable(problem.reason), command_line(problem.next, dsn));
+               printable(problem.reason));
+    if (!problem.advice.empty()) fmt::print("    note: {}\n", printable(problem.advice));
+    fmt::print("    next: {}\n", command_line(problem.next, dsn));
   }
   if (groups > groups_shown) {
     fmt::print("{} of jobs: see ql3 top or ql3 status --json\n",
                counted(groups - groups_shown, "more group"));
   }
+}
+
+void print_oldest_jobs(const Overview& overview, const std::string& dsn) {
+  constexpr std::int64_t long_job_seconds = 60;
+  for (const auto& [kind, counts] : overview.kinds) {
+    std::optional<Suggestion> stop;
+    bool has_title = false;
+    for (const Job& job : counts.oldest) {
+      // The others are among the problems.
+      if (job.state != "alive" && job.state != "unchecked") continue;
+      if (!std::exchange(has_title, true)) fmt::print("oldest running jobs of kind {}\n", kind);
+      fmt::print("  {:>11}  {:<9}  {}, worker {}\n", age_text(job), job.state,
+                 printable(name_of(job)), printable(job.worker.name));
+      if (!stop && job.age >= long_job_seconds) stop = stop_suggestion(job);
+    }
+    if (stop) fmt::print("    if it is stuck: {}\n", command_line(*stop, dsn));
+  }
+}
+
+nlohmann::ordered_json jobs_json(const std::vector<Job>& jobs) {
+  using Json = nlohmann::ordered_json;
+  Json all = Json::array();
+  for (const Job& job : jobs) {
+    all.push_back({{"id", job.id},
+                   {"type", job.type.empty() ? Json() : Json(job.type)},
+                   {"state", job.state},
+                   {"age_seconds", job.age ? Json(*job.age) : Json()},
+                   {"worker", job.worker.name}});
+  }
+  return all;
 }
 
 void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
@@ -45,7 +84,9 @@ void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
                 {"supervised", counts.supervised},
                 {"capped", counts.capped},
                 {"check_age_seconds", seconds(counts.oldest_check)},
-                {"untagged", counts.tagged > 0 ? counts.untagged : 0}};
+                {"untagged", counts.tagged > 0 ? counts.untagged : 0},
+                {"oldest_age_seconds", seconds(counts.oldest_age())},
+                {"oldest", jobs_json(counts.oldest)}};
     for (const auto& [state, jobs] : counts.jobs)
       one[state] = counts.unreadable ? Json() : Json(jobs);
     json["jobs"].push_back(std::move(one));

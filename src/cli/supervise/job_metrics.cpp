@@ -15,7 +15,15 @@ constexpr std::chrono::seconds job_reading_age_max{90};
 // However often it is scraped, the endpoint keeps one backend busy for at most a fifth of the time.
 constexpr int job_reading_pause_factor = 4;
 
-enum JobGauge { gauge_up, gauge_jobs, gauge_capped, gauge_recovered, gauge_median, gauge_max };
+enum JobGauge {
+  gauge_up,
+  gauge_jobs,
+  gauge_capped,
+  gauge_recovered,
+  gauge_median,
+  gauge_max,
+  gauge_oldest
+};
 
 // In the order of JobGauge. docs/monitoring/queries.yaml uses the same names.
 std::vector<prometheus::MetricFamily> empty_job_gauges() {
@@ -25,7 +33,11 @@ std::vector<prometheus::MetricFamily> empty_job_gauges() {
           {"ql3_source_capped", "1 when only the oldest jobs were counted", gauge, {}},
           {"ql3_recovery_jobs", "Recoveries measured in the last hour", gauge, {}},
           {"ql3_recovery_median_seconds", "Median time from worker loss to requeue", gauge, {}},
-          {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}}};
+          {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}},
+          {"ql3_source_oldest_job_seconds",
+           "Age of the oldest running job; 0 without jobs",
+           gauge,
+           {}}};
 }
 
 using JobGaugeLabels = std::vector<prometheus::ClientMetric::Label>;
@@ -54,6 +66,10 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
     }
     all_readable &= !counts.unreadable;
     if (counts.unreadable) continue;
+    if (const oncall::Seconds age = counts.oldest_age()) {
+      add_gauge_sample(gauges[gauge_oldest], {{"cell", cell}, {"kind", kind}},
+                       static_cast<double>(*age));
+    }
     for (const auto& [state, jobs] : counts.jobs) {
       const JobGaugeLabels labels = {{"cell", cell}, {"kind", kind}, {"state", state}};
       add_gauge_sample(gauges[gauge_jobs], labels, static_cast<double>(jobs));
@@ -90,7 +106,7 @@ void JobMetrics::Database::take_reading(Timer::time_point deadline) {
   if (!pending.valid() || pending.wait_until(deadline) != std::future_status::ready) return;
   Reading reading = pending.get();
   if (!reading.failure.empty() && reading.failure != latest.failure) {
-    log::warn("cell {}: could not read the job metrics: {}", cell, reading.failure);
+    log::warn("database {}: could not read the job metrics: {}", cell, reading.failure);
   }
   latest = std::move(reading);
 }

@@ -15,6 +15,7 @@ namespace {
 
 constexpr Clock::Length look_limit = std::chrono::seconds(5);
 constexpr int rows_max = 200;
+constexpr std::size_t top_oldest_jobs = 50;
 
 constexpr const char* moment_statement =
     "SELECT pg_catalog.to_char(pg_catalog.clock_timestamp(), 'HH24:MI:SS'),"
@@ -52,14 +53,34 @@ std::string word(const Result& rows, int row, int column) {
   return std::string(rows.text(row, column));
 }
 
-void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
-  auto row = std::find_if(rows.begin(), rows.end(), [&](const TopRow& each) {
+auto find_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
+  return std::find_if(rows.begin(), rows.end(), [&](const TopRow& each) {
     return each.kind == job.kind && each.id == job.id;
   });
+}
+
+void add_healthy_row(std::vector<TopRow>& rows, const oncall::Job& job) {
+  auto row = find_job_row(rows, job);
+  if (row == rows.end()) {
+    row = rows.insert(
+        row, {job.state, job.kind, job.id, {}, job.version, 0, {}, "worker " + job.worker.name});
+    row->is_healthy = true;
+  }
+  row->type = job.type;
+  if (!row->age) row->age = job.age;
+}
+
+void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
+  auto row = find_job_row(rows, job);
+  if (job.state == "parked") {
+    if (row != rows.end()) row->type = job.type;
+    return;
+  }
   if (row == rows.end()) {
     row = rows.insert(row, {job.state, job.kind, job.id, {}, job.version, 0, job.age, {}});
   }
   row->label = job.state;
+  row->type = job.type;
   if (!row->age) row->age = job.age;
   row->detail = fmt::format("{} (checked {})", job.reason, oncall::ago(job.check_age));
 }
@@ -70,7 +91,10 @@ void add_job_states(Connection& connection, TopSnapshot& seen) {
     if (row.state == "manual") row.label = "parked";
   }
   for (const auto& [kind, counts] : seen.overview.kinds) {
-    for (const char* const state : {"unknown", "dead"}) {
+    for (const oncall::Job& job : counts.oldest) {
+      if (job.state == "alive") add_healthy_row(seen.rows, job);
+    }
+    for (const char* const state : {"unknown", "dead", "parked"}) {
       const std::int64_t jobs = counts.jobs.at(state);
       if (counts.unreadable || jobs == 0) continue;
       seen.more |= jobs > rows_max;
@@ -124,7 +148,7 @@ TopSnapshot read_snapshot(Connection& connection) {
     if (++read[one.state] == rows_max) seen.more = true;
     seen.rows.push_back(std::move(one));
   }
-  seen.overview = oncall::read_overview(connection);
+  seen.overview = oncall::read_overview(connection, {.oldest_jobs = top_oldest_jobs});
   add_job_states(connection, seen);
   return seen;
 }

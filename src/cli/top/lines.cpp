@@ -55,6 +55,7 @@ std::string title_line(const std::vector<Column>& shown) {
 }
 
 std::string line_of(const TopRow& row, const std::vector<Column>& shown) {
+  constexpr std::size_t age_cell = 5;
   const std::string cells[] = {
       row.shown_state(),
       row.kind,
@@ -65,7 +66,10 @@ std::string line_of(const TopRow& row, const std::vector<Column>& shown) {
       row.owner.empty() ? "-" : row.owner};
   std::string line;
   for (std::size_t at = 0; at < shown.size(); ++at) line += placed(cells[at], shown[at]) + " ";
-  return line + row.detail;
+  // A narrow screen has no column for the age.
+  const bool adds_age = shown.size() < std::size(columns) && (row.is_healthy || !row.type.empty());
+  if (adds_age) line += cells[age_cell] + ", ";
+  return line + (row.type.empty() ? "" : row.type + ": ") + row.detail;
 }
 
 constexpr int reason_pane_lines = 3;
@@ -95,6 +99,9 @@ std::string counts_line(const oncall::Overview& overview) {
       text += fmt::format("{}{}{} {}", text.empty() ? "" : ", ", counts.jobs.at(state),
                           counts.capped ? "+" : "", state);
     }
+    if (const oncall::Seconds age = counts.oldest_age(); age > 0) {
+      text += ", oldest " + oncall::duration_text(*age);
+    }
     if (counts.unreadable) text = "UNREADABLE";
     line += fmt::format("{}{}{}: {}{}", line.empty() ? "" : "; ", kind,
                         counts.paused ? " (PAUSED)" : "", text.empty() ? "no jobs" : text,
@@ -118,6 +125,10 @@ std::vector<TopLine> TopModel::head(int width) const {
                   filter_.empty() ? "" : fmt::format(", with \"{}\"", filter_)),
       TopLine::Look::plain);
   say(counts_line(snapshot_.overview), TopLine::Look::plain);
+  for (const oncall::Problem& problem : snapshot_.overview.problems) {
+    if (problem.state == "crash_loop")
+      say(problem.title + ": " + problem.reason, TopLine::Look::alarm);
+  }
   for (const std::string& each : snapshot_.halted)
     say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);
   if (!lost_.empty()) {

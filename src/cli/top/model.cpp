@@ -22,7 +22,7 @@ bool has_part(const std::string& text, const std::string& part) {
 bool passes(const TopRow& row, const std::string& filter) {
   return filter.empty() || has_part(row.state, filter) || has_part(row.label, filter) ||
          has_part(row.kind, filter) || has_part(row.id, filter) || has_part(row.owner, filter) ||
-         has_part(row.detail, filter);
+         has_part(row.type, filter) || has_part(row.detail, filter);
 }
 
 // Numbers: the most first. Words: as in a dictionary.

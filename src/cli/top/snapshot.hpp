@@ -26,6 +26,9 @@ struct TopRow {
   std::string detail;
   // The job's state as ql3 status names it; empty for a dispatch or a job that is not listed.
   std::string label = {};
+  std::string type = {};
+  // Shown only as one of the oldest jobs. In JSON, "rows" has no such job.
+  bool is_healthy = false;
 
   const std::string& shown_state() const { return label.empty() ? state : label; }
   bool is_same_as(const TopRow& other) const {

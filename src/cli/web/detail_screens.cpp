@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "cli/control/request.hpp"
+#include "cli/oncall/crash_loops.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {
@@ -82,6 +83,12 @@ Page job_screen(const Visit& visit) {
   const std::optional<oncall::Job> job = find_job(visit.connection, kind, id);
   Values values = job ? values_of(*job) : values_of_unlisted(kind, id);
   if (job && job->age) values.emplace("listed_since", oncall::ago(job->age));
+  if (job && !job->wrapper_host.empty()) values.emplace("wrapper_host", job->wrapper_host);
+  if (job && job->state != "alive" && !job->advice.empty()) values.emplace("advice", job->advice);
+  if (const auto loop = oncall::read_crash_loop(visit.connection, kind, id)) {
+    values.emplace("crash_loop", summary_of(*loop, job.has_value()));
+    if (!job) values.erase("summary");
+  }
   add_detail_sections(values, visit, kind, id,
                       job ? suggestions_for(*job) : std::vector<oncall::Suggestion>());
   return {"job", "Job " + id, std::move(values)};

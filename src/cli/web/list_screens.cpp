@@ -1,7 +1,9 @@
 // The list of jobs, and search results.
 #include <algorithm>
+#include <sstream>
 
-#include "cli/oncall/overview.hpp"
+#include "cli/oncall/job_details.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 
@@ -67,6 +69,32 @@ void search_kind(Connection& connection, const std::string& kind, const std::str
   }
 }
 
+ValueList search_everything(Connection& connection, const std::string& search) {
+  ValueList found;
+  for (const std::string& kind : visible_job_kinds(connection))
+    search_kind(connection, kind, search, found);
+  if (oncall::fetch(connection, "SELECT ql3.may_see('dispatch')").at(0).flag(0)) {
+    for (const oncall::Attempt& each : oncall::find_attempts(connection, search))
+      found.emplace_back(values_of(each));
+  }
+  return found;
+}
+
+// "40,41". Under ql3 watch each lookup waits for the watcher, so only a few are made.
+ValueList search_listed_ids(Connection& connection, const std::string& list) {
+  constexpr int listed_ids_max = 10;
+  ValueList found;
+  if (list.find(',') == std::string::npos) return found;
+  std::istringstream parts(list);
+  std::string part;
+  for (int count = 0; count < listed_ids_max && std::getline(parts, part, ','); ++count) {
+    const std::string id = oncall::trimmed(part);
+    if (id.empty()) continue;
+    for (const auto& each : search_everything(connection, id)) found.push_back(each);
+  }
+  return found;
+}
+
 }  // namespace
 
 Page jobs_screen(const Visit& visit) {
@@ -113,14 +141,13 @@ Page jobs_screen(const Visit& visit) {
 }
 
 Page search_screen(const Visit& visit) {
-  const std::string search = visit.fields.require("q");
-  ValueList found;
-  for (const std::string& kind : visible_job_kinds(visit.connection))
-    search_kind(visit.connection, kind, search, found);
-  if (oncall::fetch(visit.connection, "SELECT ql3.may_see('dispatch')").at(0).flag(0)) {
-    for (const oncall::Attempt& each : oncall::find_attempts(visit.connection, search))
-      found.emplace_back(values_of(each));
-  }
+  const std::string typed = visit.fields.find("q").value_or("");
+  const std::string search = oncall::trimmed(typed);
+  if (search.empty()) return overview_screen(visit);
+  // An id may contain any character, so the exact text comes first.
+  ValueList found = search_everything(visit.connection, typed);
+  if (found.empty() && search != typed) found = search_everything(visit.connection, search);
+  if (found.empty()) found = search_listed_ids(visit.connection, search);
   return {"results",
           (found.empty() ? "Nothing matches " : "Results for ") + search,
           {{"items", found}}};

@@ -10,7 +10,8 @@ constexpr std::size_t problems_shown_max = 200;
 
 std::string problem_link(const oncall::Problem& problem) {
   if (problem.kind == "dispatch") return link_to("/dispatch", {{"attempt", problem.id}});
-  if (problem.count == 1) return job_link(problem.kind, problem.id);
+  if (problem.count == 1 || problem.state == "crash_loop")
+    return job_link(problem.kind, problem.id);
   const std::string search(problem.host.empty() ? cut_text(problem.reason, 255) : "");
   return link_to(
       "/jobs",
@@ -19,8 +20,10 @@ std::string problem_link(const oncall::Problem& problem) {
 
 Values problem_values(const oncall::Problem& problem, const std::string& dsn) {
   return {{"title", problem.title},
-          {"state", problem.state},
+          {"state", problem.state == "crash_loop" ? "crash loop" : problem.state},
           {"reason", problem.reason},
+          {"example", problem.example},
+          {"advice", problem.advice},
           {"link", problem_link(problem)},
           {"command", command_line(problem.next, dsn)},
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
@@ -73,13 +76,19 @@ Page overview_screen(const Visit& visit) {
     list.emplace_back(problem_values(problem, visit.dsn));
   }
   ValueList kinds;
-  for (const auto& [kind, counts] : overview.kinds) kinds.emplace_back(kind_values(kind, counts));
+  ValueList oldest;
+  for (const auto& [kind, counts] : overview.kinds) {
+    kinds.emplace_back(kind_values(kind, counts));
+    for (const oncall::Job& job : counts.oldest) oldest.emplace_back(values_of(job));
+  }
   return {"overview",
           overview.headline(),
           {{"banners", banners},
            {"problems", problems},
            {"clear", overview.problems.empty()},
            {"kinds", kinds},
+           {"oldest", oldest},
+           {"has_oldest", !oldest.empty()},
            {"notes", notes},
            {"sees_dispatches", overview.sees_dispatches},
            {"requeues", latest_requeues(visit.connection)}}};

@@ -23,6 +23,7 @@ constexpr WebAsset web_assets[] = {
 #include "cli/web/assets/results.inc"
 #include "cli/web/assets/style.inc"
 #include "cli/web/assets/timeline.inc"
+#include "cli/web/assets/workers.inc"
 };
 
 std::string web_asset(std::string_view name) {

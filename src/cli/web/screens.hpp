@@ -21,6 +21,7 @@ std::optional<oncall::Job> find_job(Connection& connection, const std::string& k
 
 Page overview_screen(const Visit& visit);
 Page jobs_screen(const Visit& visit);
+Page workers_screen(const Visit& visit);
 Page job_screen(const Visit& visit);
 Page dispatch_screen(const Visit& visit);
 Page search_screen(const Visit& visit);

@@ -15,10 +15,10 @@ struct WebRoute {
 };
 
 constexpr WebRoute web_routes[] = {
-    {"GET", "/", overview_screen},     {"GET", "/jobs", jobs_screen},
-    {"GET", "/job", job_screen},       {"GET", "/dispatch", dispatch_screen},
-    {"GET", "/search", search_screen}, {"POST", "/confirm", confirm_action},
-    {"POST", "/act", perform_action}};
+    {"GET", "/", overview_screen},         {"GET", "/jobs", jobs_screen},
+    {"GET", "/workers", workers_screen},   {"GET", "/job", job_screen},
+    {"GET", "/dispatch", dispatch_screen}, {"GET", "/search", search_screen},
+    {"POST", "/confirm", confirm_action},  {"POST", "/act", perform_action}};
 
 constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"

@@ -1,5 +1,7 @@
 #include "cli/web/values.hpp"
 
+#include "cli/oncall/job_details.hpp"
+
 namespace ql3::cli::web {
 
 std::string job_link(const std::string& kind, const std::string& id) {
@@ -8,12 +10,15 @@ std::string job_link(const std::string& kind, const std::string& id) {
 
 Values values_of(const oncall::Job& job) {
   return {{"link", job_link(job.kind, job.id)},
-          {"name", job.kind + " " + job.id},
+          {"name", job.kind + " " + name_of(job)},
           {"state", job.state},
           {"summary", summary_of(job)},
           {"kind", job.kind},
           {"id", job.id},
           {"listed", true},
+          {"type", job.type},
+          {"has_type", !job.type.empty()},
+          {"age", age_text(job)},
           {"worker", job.worker.name},
           {"reason", job.reason},
           {"run", job.run_id},

@@ -9,12 +9,14 @@
 #include "cli/control/script.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/outbox.hpp"
+#include "core/job_columns.hpp"
 
 namespace ql3::cli::watch {
 
 namespace {
 
 constexpr std::int64_t mirrored_jobs_max = 20'000;
+constexpr int oldest_healthy_jobs_max = 100;
 
 constexpr const char* pull_batch_query =
 #include "cli/watch/bridge/sql/pull_batch.sql.inc"
@@ -34,9 +36,9 @@ SELECT ql3_watch.store($1, $2, '{}'))";
 
 constexpr const char* finish_pull_statement = R"(
 WITH noted AS (
-  INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4, $5, $6) ON CONFLICT (kind)
+  INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4, $5, $6, $7) ON CONFLICT (kind)
   DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $4, left_out = $5,
-                checked_elsewhere = $6)
+                checked_elsewhere = $6, healthy = $7)
 SELECT ql3_watch.store($1, $2, ARRAY(
   -- A worker that was alive when the pull began may have died, and its jobs been claimed.
   SELECT pg_catalog.unnest($3::bigint[])
@@ -53,6 +55,20 @@ std::string hash_array(std::span<const std::int64_t> hashes) {
   return fmt::format("{{{}}}", fmt::join(hashes, ","));
 }
 
+std::string shown_columns_literal() {
+  return fmt::format("'{{{},{}}}'", fmt::join(job_type_columns, ","), wrapper_host_column);
+}
+
+// Adds one batch to the value of ql3_watch.pulls.healthy.
+void add_healthy_jobs(nlohmann::json& healthy, const Parameter& counts, const Parameter& oldest) {
+  if (oldest) healthy["oldest"] = nlohmann::json::parse(*oldest);
+  nlohmann::json& workers = healthy["workers"];
+  const auto batch = nlohmann::json::parse(counts.value_or("{}"));
+  for (const auto& [hash, jobs] : batch.items()) {
+    workers[hash] = workers.value(hash, std::int64_t{0}) + jobs.get<std::int64_t>();
+  }
+}
+
 }  // namespace
 
 std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
@@ -66,7 +82,11 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
       {"alive", presets::sql_literal(here.text(0, 1))},
       {"requested", presets::sql_literal(here.text(0, 2))},
       {"workers", source.by_worker("array_agg(id) AS ids, array_agg(lost_at) AS lost_ats")},
+      {"all_jobs", source.jobs_where("true")},
+      {"detail_columns", shown_columns_literal()},
       {"next", Source::next_position}};
+  nlohmann::json healthy = {{"oldest", nlohmann::json::array()},
+                            {"workers", nlohmann::json::object()}};
   std::int64_t alive = 0, others = 0;
   for (SurveyPosition from;;) {
     const std::int64_t room = options.mirrors_all
@@ -77,6 +97,7 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
         std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * Source::batch_size));
     values["batch"] = source.batch_tables(from);
     values["room"] = std::to_string(room);
+    values["oldest_room"] = std::to_string(from.id ? 0 : oldest_healthy_jobs_max);
     values["known"] = presets::sql_literal(hash_array(known));
     // IS TRUE makes it a hashed subplan, whose cost does not depend on row estimates.
     values["jobs"] = source.jobs_where(
@@ -89,6 +110,7 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
     std::erase_if(unseen, [&](std::int64_t hash) { return seen.contains(hash); });
     alive += there.integer(0, 2);
     others += there.integer(0, 3);
+    add_healthy_jobs(healthy, there.optional_text(0, 6), there.optional_text(0, 7));
     if (there.is_null(0, 4)) {
       const std::int64_t left_out =
           options.mirrors_all ? 0 : std::max<std::int64_t>(others - mirrored_jobs_max, 0);
@@ -97,7 +119,8 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
                                       hash_array(unseen),
                                       std::to_string(alive),
                                       std::to_string(left_out),
-                                      options.is_checked_elsewhere ? "true" : "false"};
+                                      options.is_checked_elsewhere ? "true" : "false",
+                                      healthy.dump()};
       control.query(finish_pull_statement, parameters, control_call_limit);
       return alive + left_out;
     }

@@ -1,13 +1,18 @@
 {"job", R"asset(
 <h1>{{page_title}} <span class="badge" data-state="{{state}}">{{state}}</span></h1>
 <p class="lead">{{summary}}</p>
+{{#crash_loop}}<p class="banner" role="alert">{{.}}</p>{{/crash_loop}}
 {{#listed}}
 <dl class="card">
   <dt>Kind</dt><dd>{{kind}}</dd>
+  {{#has_type}}<dt>Type</dt><dd>{{type}}</dd>{{/has_type}}
+  <dt>Age</dt><dd>{{age}}</dd>
   <dt>Run</dt><dd>{{run}}</dd>
   <dt>Worker</dt><dd>{{worker}}</dd>
+  {{#wrapper_host}}<dt>Host</dt><dd>{{.}}</dd>{{/wrapper_host}}
   <dt>Evidence</dt><dd>{{reason}}</dd>
   <dt>Checked</dt><dd>{{checked}}</dd>
+  {{#advice}}<dt>Note</dt><dd>{{.}}</dd>{{/advice}}
 </dl>
 {{#can_act}}
 <form class="bar actions" method="post" action="/confirm">

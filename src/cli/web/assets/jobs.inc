@@ -10,7 +10,7 @@
       {{#states}}<option {{#selected}}selected{{/selected}}>{{name}}</option>{{/states}}
     </select>
   </label>
-  <label>Host <input name="host" value="{{host}}"></label>
+  <label>Host or worker <input name="host" value="{{host}}"></label>
   <label>Id, worker or reason <input name="q" value="{{q}}"></label>
   <button>Filter</button>
 </form>
@@ -24,7 +24,7 @@
   </div>
   {{/can_act}}
   <table class="card">
-    <thead><tr><th>Job</th><th>State</th><th>Worker</th><th>Checked</th><th>Reason</th></tr></thead>
+    <thead><tr><th>Job</th><th>State</th><th>Worker</th><th>Age</th><th>Evidence</th></tr></thead>
     <tbody>
       {{#jobs}}
       <tr>
@@ -33,12 +33,12 @@
           <input type="checkbox" name="job" value="{{selection}}" aria-label="Select job {{id}}"
                  {{#all_selected}}checked{{/all_selected}}>
           {{/can_act}}
-          <a href="{{link}}">{{id}}</a>
+          <a href="{{link}}">{{id}}</a> {{type}}
         </td>
         <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
         <td>{{worker}}</td>
-        <td class="muted">{{checked}}</td>
-        <td class="muted">{{reason}}</td>
+        <td>{{age}}</td>
+        <td class="muted">{{reason}} <small>(checked {{checked}})</small></td>
       </tr>
       {{/jobs}}
     </tbody>
@@ -47,7 +47,7 @@
 {{/has_jobs}}
 {{^has_jobs}}<p class="card muted">No listed job matches.</p>{{/has_jobs}}
 {{#omitted}}
-<p class="muted">Not listed: {{.}} with a live worker. ql3 watch only counts these; use the search box to open one by its id.</p>
+<p class="muted">Not listed: {{.}} with a live worker. The <a href="/workers">workers</a> page has the oldest; use the search box to open another by its id.</p>
 {{/omitted}}
 <nav class="bar" aria-label="Pages">
   {{#has_previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/has_previous}}

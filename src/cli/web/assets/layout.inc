@@ -14,6 +14,7 @@
       <b class="brand">ql3</b>
       <a href="/" {{#on_overview}}aria-current="page"{{/on_overview}}>Overview</a>
       <a href="/jobs" {{#on_jobs}}aria-current="page"{{/on_jobs}}>Jobs</a>
+      <a href="/workers" {{#on_workers}}aria-current="page"{{/on_workers}}>Workers</a>
       <form action="/search" role="search">
         <input type="search" name="q" required maxlength="255" accesskey="s" aria-label="Search"
                placeholder="Job id, request uid or attempt">

@@ -11,7 +11,7 @@
 {{#problems}}
 <a class="card item problem" href="{{link}}" data-state="{{state}}">
   <span class="badge">{{state}}</span>
-  <div><b>{{title}}</b><p>{{reason}}</p></div>
+  <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p></div>
   <small>{{checked}}</small>
 </a>
 {{/problems}}
@@ -40,6 +40,19 @@
 {{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
 {{#notes}}<p class="muted">{{.}}</p>{{/notes}}
 {{#failed_checks}}<p class="card"><b>Failed installation check</b> {{.}}</p>{{/failed_checks}}
+
+{{#has_oldest}}
+<h2>Oldest running jobs</h2>
+<div class="card">
+  {{#oldest}}
+  <div class="item">
+    <a href="{{link}}">{{name}}</a>
+    <p><b>{{age}}</b> on worker {{worker}}</p>
+    <span class="badge" data-state="{{state}}">{{state}}</span>
+  </div>
+  {{/oldest}}
+</div>
+{{/has_oldest}}
 
 <h2>Latest requeues</h2>
 <div class="card">

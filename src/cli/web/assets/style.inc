@@ -12,7 +12,7 @@
 }
 [data-state="alive"], [data-state="succeeded"] { --tone: var(--good); }
 [data-state="unknown"], [data-state="overdue"] { --tone: var(--warn); }
-[data-state="dead"], [data-state="conflict"], [data-state="failed"] { --tone: var(--bad); }
+[data-state="dead"], [data-state="crash loop"], [data-state="conflict"], [data-state="failed"] { --tone: var(--bad); }
 [data-state="parked"] { --tone: var(--held); }
 [data-state="unchecked"] { --tone: var(--text); }
 
@@ -63,6 +63,7 @@ header form { width: 19rem; margin-left: auto; }
 .counts a:hover { text-decoration: underline; }
 .counts b { display: block; font-size: 1.5rem; line-height: 1.2; }
 dl { display: grid; grid-template-columns: 6rem 1fr; align-items: baseline; gap: .4rem 1rem; }
+section dl { margin: .5rem 0 0; }
 table.card { width: 100%; padding: 0; border-spacing: 0; }
 th, td { min-width: 7.5rem; padding: .55rem 1rem; text-align: left; vertical-align: top; }
 td { border-top: 1px solid var(--line); }

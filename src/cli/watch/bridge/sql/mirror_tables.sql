@@ -54,9 +54,11 @@ DO $upgrade$ BEGIN
   -- left_out counts the jobs that are neither healthy nor mirrored. checked_elsewhere is true if
   -- only a custom probe of another watcher checks the jobs.
   ALTER TABLE ql3_watch.pulls ADD left_out bigint, ADD checked_elsewhere boolean;
+  -- Describes the jobs that are not mirrored: the oldest, and their number by worker.
+  ALTER TABLE ql3_watch.pulls ADD healthy jsonb;
   CREATE OR REPLACE VIEW ql3_watch.unmirrored_jobs WITH (security_barrier) AS
     SELECT kind, coalesce(unmirrored, 0) AS jobs, pulled_at AS counted_at, left_out,
-           checked_elsewhere
+           checked_elsewhere, healthy
       FROM ql3_watch.pulls WHERE ql3.may_see(kind);
 
   -- How far ql3.audit has been copied to the queue's database. The events up to inherited_event

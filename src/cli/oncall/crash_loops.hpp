@@ -1,0 +1,42 @@
+// Jobs whose workers keep dying.
+#pragma once
+
+#include "cli/oncall/query.hpp"
+
+namespace ql3::cli::oncall {
+
+// A query with the columns kind, id, deaths and last_death for the last day. It reads only recent
+// history, so its cost does not grow. A requeue by an operator is not a death, and ql3 watch can
+// conclude one attempt several times.
+inline constexpr const char* recent_deaths_query = R"sql(
+  SELECT kind, id, pg_catalog.count(*) AS deaths, pg_catalog.max(judged_at) AS last_death
+    FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at
+            FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at
+                    FROM ql3.history LIMIT 10000) AS recent
+           WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
+             AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
+           GROUP BY kind, id, run_id, lost_at) AS attempts
+   GROUP BY kind, id)sql";
+
+struct CrashLoop {
+  std::string kind;
+  std::string id;
+  std::int64_t deaths = 0;
+  Seconds since_last;
+  std::int64_t jobs = 1;  // how many jobs of the kind are in a crash loop
+};
+
+bool can_read_history(Connection& connection);
+
+// The job with the most deaths of each kind that has a crash loop. Both return nothing to a role
+// that cannot read the history.
+std::vector<CrashLoop> read_crash_loops(Connection& connection);
+std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
+                                         const std::string& id);
+
+// "4 of its workers have died, the last 12 s ago".
+std::string deaths_text(const CrashLoop& loop);
+// What has happened and what the operator can do, in a few sentences.
+std::string summary_of(const CrashLoop& loop, bool is_running);
+
+}  // namespace ql3::cli::oncall
