@@ -10,7 +10,7 @@ BEGIN
    WHERE relname = '@table_name@' AND relkind IN ('r', 'p')
      AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = @schema_name@);
   IF NOT FOUND THEN
-    fault := format('table %I.@table_name@ does not exist', @schema_name@);
+    fault := format('table %I.%I does not exist', @schema_name@, '@table_name@');
   ELSE
     WITH RECURSIVE tree (member) AS (
       SELECT jobs.oid UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = member)

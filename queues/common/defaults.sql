@@ -5,6 +5,18 @@ UPDATE
 
 -- Define: when
 
+-- Declarations of the trigger, and statements that run before "record" and write nothing.
+-- Define: variables
+
+-- Define: prepare
+
+-- The share of the trigger's writes that first prune the records.
+-- Define: prune_rate
+0.002
+
+-- Define: records_fit
+true
+
 -- Define: host_and_pid
 '{}'::text[]
 

@@ -43,7 +43,8 @@ BEGIN
     WHERE oid = '@home@.@records@'::regclass
       AND relchecks = 0 AND NOT (relhastriggers OR relhasrules OR relforcerowsecurity)
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
-                         AND (indisunique OR indisexclusion OR indexprs IS NOT NULL));
+                         AND (indisunique OR indisexclusion OR indexprs IS NOT NULL))
+      AND @records_fit@;
   RETURN FOUND;
 END $$;
 
@@ -62,6 +63,7 @@ DECLARE
   setting pg_catalog.text;
   worker pg_catalog.text[];
   unused pg_catalog.text;    -- an assignment is far cheaper than PERFORM
+@variables@
 BEGIN
   BEGIN
     IF (@taken@
@@ -79,9 +81,10 @@ BEGIN
        IS NOT TRUE THEN
       worker := @home@.@prefix@_worker();
     END IF;
-    IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.002 THEN
+    IF pg_catalog.random() OPERATOR(pg_catalog.<) @prune_rate@ THEN
       PERFORM @home@.@prefix@_prune();
     END IF;
+@prepare@
 
     IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
       setting := pg_catalog.current_setting('lock_timeout');

@@ -10,6 +10,7 @@
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
+#include "cli/presets/attach_options.hpp"
 #include "cli/presets/commands.hpp"
 #include "client/database/values.hpp"
 #include "client/input/names.hpp"
@@ -56,12 +57,9 @@ std::string signature_fault(const std::string& text) {
                     "\"app.put_back(text,text,timestamptz,text,jsonb)\"."});
 }
 
-int attach(const AttachOptions& options) {
-  if (!options.queue.preset.empty()) {
-    presets::attach_preset(options.database, options.queue, options.consent);
-    return done;
-  }
-  if (options.relation.empty()) throw CLI::RequiredError("KIND and RELATION, or --preset,");
+int attach_relation(const AttachOptions& options) {
+  if (options.relation.empty())
+    throw CLI::RequiredError("KIND and RELATION, or --preset or --table,");
   if (only_said(options.consent.dry_run, fmt::format("attach {} as the source of kind {}",
                                                      options.relation, options.kind))) {
     return done;
@@ -133,90 +131,100 @@ CLI::Option* add_lock_wait(CLI::App& app, Milliseconds& into) {
 }
 
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
-  CLI::Option* const preset =
-      app.add_option("--preset", into.preset,
-                     fmt::format("attach a supported queue, after showing the SQL: {}",
-                                 fmt::join(presets::preset_names(), ", ")))
-          ->type_name("NAME");
-  add_queue_schema(app, into.schema)->needs(preset);
-  app.add_option("--kind", into.kind,
-                 "kind of the queue's jobs (default: the preset's name; for a second queue, "
-                 "followed by its schema)")
+  app.add_option("--preset", into.preset,
+                 fmt::format("attach a supported queue, after showing the SQL: {}",
+                             fmt::join(presets::preset_names(), ", ")))
+      ->type_name("NAME");
+  add_queue_schema(app, into.schema);
+  app.add_option(
+         "--kind", into.kind,
+         "kind of the queue's jobs (default: the preset's or table's name; for a second queue, "
+         "followed by its schema); alone, it names an attached table to change or repair")
       ->check([](const std::string& kind) -> std::string {
         if (kind == "dispatch") return "this kind is reserved";
         return is_kind(kind) ? ""
                              : "use 1 to 63 lower-case letters, digits or underscores, beginning "
                                "with a letter";
       })
-      ->type_name("NAME")
-      ->needs(preset);
-  app.add_option("--max-deaths", into.max_deaths,
-                 "fail a job when this many of its workers have died (default: the queue's "
-                 "attempt limit, or 5 if it stores none)")
-      ->check(CLI::Range(1, 1'000'000))
-      ->needs(preset);
+      ->type_name("NAME");
   app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
-      ->transform(choice_of({"retry", "fail"}))
-      ->needs(preset);
+      ->transform(choice_of({"retry", "fail"}));
   app.add_flag_callback(
-         "--trust-pooler", [&into] { into.trust_pooler = true; },
-         "accept worker names that a pooler sets; safe if every worker sets a name")
-      ->needs(preset);
+      "--trust-pooler", [&into] { into.trust_pooler = true; },
+      "accept worker names that a pooler sets; safe if every worker sets a name");
   app.add_flag_callback(
-         "--no-trust-pooler", [&into] { into.trust_pooler = false; },
-         "undo an earlier --trust-pooler")
-      ->needs(preset);
+      "--no-trust-pooler", [&into] { into.trust_pooler = false; },
+      "undo an earlier --trust-pooler");
   app.add_option("--objects", into.objects,
                  "where ql3's tables and functions go (default own-schema, if possible)")
-      ->transform(choice_of({"own-schema", "queue-schema"}))
-      ->needs(preset);
+      ->transform(choice_of({"own-schema", "queue-schema"}));
   app.add_flag("--allow-published", into.allow_published,
-               "create tables although a publication includes them")
-      ->needs(preset);
+               "create tables although a publication includes them");
   app.add_flag("--install-only", into.install_only,
-               "create the preset's objects but register no source; needs no extension")
-      ->needs(preset);
-  add_lock_wait(app, into.lock_wait)->needs(preset);
+               "create the preset's objects but register no source; needs no extension");
+  add_lock_wait(app, into.lock_wait);
+}
+
+void add_relation_options(CLI::App& app, AttachOptions& into) {
+  app.add_option("KIND", into.kind, "the kind");
+  app.add_option("RELATION", into.relation, "the view or table");
+  app.add_option("--transition", into.transition,
+                 "function that requeues a job, such as "
+                 "\"put_back(text,text,timestamptz,text,jsonb)\"")
+      ->check(signature_fault)
+      ->type_name("SIGNATURE");
+  app.add_option("--max-failures", into.max_failures,
+                 "park a job after this many failures (default never)")
+      ->check(CLI::Range(1, failure_count_max));
+  CLI::Option* const hold = add_duration(
+      app, "--max-hold", into.max_hold, std::chrono::seconds(1), Milliseconds(max_hold_max / 1000),
+      "maximum duration of a claim, including renewals (default 1h)");
+  app.add_flag("--unlimited-hold", into.unlimited_hold, "do not limit the duration of a claim")
+      ->excludes(hold);
+  app.add_flag("--allow-slow", into.allow_slow, "accept a source without an index on lost_at");
+}
+
+// The first of `options` that is on the command line, or null.
+const CLI::Option* first_given(const std::vector<CLI::Option*>& options) {
+  const auto found =
+      std::ranges::find_if(options, [](const CLI::Option* each) { return each->count() > 0; });
+  return found == options.end() ? nullptr : *found;
+}
+
+Run declare_attach(CLI::App& app) {
+  const auto options = std::make_shared<AttachOptions>();
+  add_relation_options(app, *options);
+  const std::vector<CLI::Option*> of_relation = app.get_options();
+  add_preset_options(app, options->queue);
+  presets::add_queue_options(app, options->queue);
+  std::vector<CLI::Option*> of_queue = app.get_options();
+  of_queue.erase(of_queue.begin(), of_queue.begin() + std::ssize(of_relation));
+  app.footer(
+      "Examples:\n  ql3 attach --preset river --schema jobs\n"
+      "  ql3 attach --table jobs --running \"status = 'running'\" --requeue \"status = 'queued'\"");
+  add_consent_options(app, options->consent);
+  add_database_options(app, options->database);
+  return [options, of_relation, of_queue] {
+    const presets::AttachRequest& queue = options->queue;
+    const CLI::Option* const for_queue = first_given(of_queue);
+    if (for_queue == nullptr) return attach_relation(*options);
+    const CLI::Option* const for_relation = first_given(of_relation);
+    const bool is_named = !queue.preset.empty() || !queue.table.name.empty();
+    if (!is_named && (queue.kind.empty() || for_relation != nullptr)) {
+      throw CLI::RequiresError(for_queue->get_name(), "--preset or --table");
+    }
+    if (for_relation != nullptr) {
+      throw CLI::ExcludesError(queue.preset.empty() ? "--table" : "--preset",
+                               for_relation->get_name());
+    }
+    presets::attach_preset(options->database, queue, options->consent);
+    return static_cast<int>(done);
+  };
 }
 
 const Command attach_command(Group::first_day, "attach",
                              "attach a job queue, view or table for recovery",
-                             {DatabaseUrl::fallback_for_jobs, UnderWatch::direct},
-                             [](CLI::App& app) -> Run {
-                               const auto options = std::make_shared<AttachOptions>();
-                               app.add_option("KIND", options->kind, "the kind");
-                               app.add_option("RELATION", options->relation, "the view or table");
-                               app.add_option("--transition", options->transition,
-                                              "function that requeues a job, such as "
-                                              "\"put_back(text,text,timestamptz,text,jsonb)\"")
-                                   ->check(signature_fault)
-                                   ->type_name("SIGNATURE");
-                               app.add_option("--max-failures", options->max_failures,
-                                              "park a job after this many failures (default never)")
-                                   ->check(CLI::Range(1, failure_count_max));
-                               CLI::Option* const hold = add_duration(
-                                   app, "--max-hold", options->max_hold, std::chrono::seconds(1),
-                                   Milliseconds(max_hold_max / 1000),
-                                   "maximum duration of a claim, including renewals (default 1h)");
-                               app.add_flag("--unlimited-hold", options->unlimited_hold,
-                                            "do not limit the duration of a claim")
-                                   ->excludes(hold);
-                               app.add_flag("--allow-slow", options->allow_slow,
-                                            "accept a source without an index on lost_at");
-                               const std::vector<CLI::Option*> others = app.get_options();
-                               add_preset_options(app, options->queue);
-                               app.footer("Example:\n  ql3 attach --preset river --schema jobs");
-                               add_consent_options(app, options->consent);
-                               add_database_options(app, options->database);
-                               return [options, others] {
-                                 for (const CLI::Option* const other : others) {
-                                   if (options->queue.preset.empty() || other->count() == 0)
-                                     continue;
-                                   throw CLI::ExcludesError("--preset", other->get_name());
-                                 }
-                                 return attach(*options);
-                               };
-                             });
+                             {DatabaseUrl::fallback_for_jobs, UnderWatch::direct}, declare_attach);
 
 const Command detach_command(
     Group::targets, "detach", "detach the source of a kind",

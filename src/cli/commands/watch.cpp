@@ -13,6 +13,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/options/database.hpp"
+#include "cli/presets/attach_options.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/supervise/supervise.hpp"
 #include "cli/watch/bridge/bridge.hpp"
@@ -229,6 +230,7 @@ const Command watch_command(
       app.add_flag("--wait", options->wait, "wait for a database or queue that does not exist yet");
       app.add_flag("--allow-published", options->setup.allow_published,
                    "create tables although a publication includes them");
+      presets::add_queue_options(app, options->setup.queue);
       add_consent_options(app, options->setup.consent);
       add_supervise_options(app, options->supervise);
       app.footer("Example: DATABASE_URL=postgres://app@db.example.com/app ql3 watch");

@@ -1,4 +1,4 @@
-// ql3 attach --preset.
+// ql3 attach --preset and --table.
 #include <algorithm>
 #include <stdexcept>
 
@@ -9,6 +9,8 @@
 #include "cli/presets/indexes.hpp"
 #include "cli/presets/placement.hpp"
 #include "cli/presets/registration.hpp"
+#include "cli/presets/table/request.hpp"
+#include "cli/presets/table/trial.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::presets {
@@ -29,6 +31,7 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
   if (request.allow_published) settings.allow_published = true;
+  if (request.max_runtime) settings.max_runtime = *request.max_runtime;
   if (request.max_deaths) {
     if (settings.fail_on_death) log::warn("--max-deaths has no effect with --on-death fail");
     settings.max_deaths = request.max_deaths;
@@ -45,6 +48,10 @@ void check_other_queues(Connection& connection, const AttachRequest& request, co
                 other.schema);
     }
     if (other.installed_revision == 0) continue;
+    if (other.preset.declared && other.table_oid == queue.table_oid) {
+      throw std::invalid_argument(
+          fmt::format("this table is attached as kind {}; detach it first", other.settings.kind));
+    }
     if (same_schema && other.preset.view == queue.preset.view) {
       throw std::invalid_argument(fmt::format("presets {} and {} cannot share a schema",
                                               other.preset.name, queue.preset.name));
@@ -57,7 +64,8 @@ void check_other_queues(Connection& connection, const AttachRequest& request, co
   }
 }
 
-Queue queue_to_attach(Connection& connection, const Preset& preset, const AttachRequest& request) {
+Queue find_preset_queue(Connection& connection, const Preset& preset,
+                        const AttachRequest& request) {
   const std::vector<Queue> found = detect_queues(connection, preset);
   // The kind of an installed queue is enough to choose it.
   const auto named = std::ranges::find_if(found, [&](const Queue& each) {
@@ -73,19 +81,23 @@ Queue queue_to_attach(Connection& connection, const Preset& preset, const Attach
                       fmt::format("This preset supports {}.", preset.releases),
                       "Connect to the queue's database, and run the queue's migrations first."});
   }
-  if (queue->installed_revision > preset.revision) {
+  return *queue;
+}
+
+Queue configure_queue(Connection& connection, const AttachRequest& request, Queue queue) {
+  if (queue.installed_revision > queue.preset.revision) {
     throw std::invalid_argument(
         fmt::format("revision {} of preset {} is installed, and this ql3 has only revision {}",
-                    queue->installed_revision, preset.name, preset.revision));
+                    queue.installed_revision, queue.preset.name, queue.preset.revision));
   }
-  apply_request(request, *queue);
-  check_other_queues(connection, request, *queue);
-  const std::string reason = request.objects.empty() ? choose_home(connection, *queue) : "";
+  apply_request(request, queue);
+  if (!queue.preset.declared) check_other_queues(connection, request, queue);
+  const std::string reason = request.objects.empty() ? choose_home(connection, queue) : "";
   if (!reason.empty()) {
     log::warn("ql3's tables will be in schema \"{}\", because {}; --objects own-schema moves them",
-              queue->schema, reason);
+              queue.schema, reason);
   }
-  return *queue;
+  return queue;
 }
 
 void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as) {
@@ -100,11 +112,18 @@ void print_attach_script(Connection& connection, const Queue& queue, RunAs run_a
     fmt::print("{}\n\n", statement);
   }
   fmt::print("{}", install_script(queue, run_as));
+  if (!queue.preset.finish.empty()) fmt::print("\n{}", finish_script(queue, run_as));
   if (run_as == RunAs::extension) fmt::print("\n{}", register_statement(queue));
 }
 
 std::string describe_death_policy(const Settings& settings) {
-  if (settings.fail_on_death) return "A job fails when its worker dies, and is not rerun.";
+  if (settings.fail_on_death || (settings.table && settings.table->options.requeue.empty())) {
+    return "A job fails when its worker dies, and is not rerun.";
+  }
+  if (settings.table && settings.table->options.fail.empty() && settings.max_deaths) {
+    return fmt::format("A job is left for the operator when {} of its workers have died in a row.",
+                       *settings.max_deaths);
+  }
   if (!settings.max_deaths) return "A job is requeued until it reaches the queue's attempt limit.";
   return fmt::format("A job fails when {} of its workers have died.", *settings.max_deaths);
 }
@@ -113,7 +132,7 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
                           const AttachRequest& request, const Consent& consent) {
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
-      !request.objects.empty() || request.allow_published) {
+      !request.objects.empty() || request.allow_published || request.max_runtime) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -123,30 +142,75 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
   answer(database, "attached");
 }
 
+Queue preset_to_attach(Connection& connection, const Preset& preset, const AttachRequest& request,
+                       const Consent& consent) {
+  try {
+    return configure_queue(connection, request, find_preset_queue(connection, preset, request));
+  } catch (const StoreError&) {
+    // The SQL can be reviewed without a database.
+    if (!consent.dry_run) throw;
+  }
+  Queue queue = assumed_queue(preset, request.schema);
+  apply_request(request, queue);
+  fmt::print("{}", render(queue, "-- The queue was not found. Assuming the table @table@.\n"));
+  return queue;
+}
+
+// Rejects options that the server would, and describes the others.
+std::string try_table(const DatabaseOptions& database, const Queue& queue, RunAs run_as,
+                      const Consent& consent) {
+  if (!queue.settings.table) return {};
+  const ConnectionOptions options = connection_to(database);
+  Connection connection(options);
+  if (run_as == RunAs::session) require_owner_login(connection, queue);
+  try {
+    try_table_options(options, queue, run_as);
+    return describe_table_options(options, queue, *queue.settings.table, run_as);
+  } catch (const StoreError& error) {
+    // The SQL can be reviewed by a role that may not run it.
+    if (!consent.dry_run) throw;
+    log::warn("the options were not tried: {}", error.server().message);
+    return {};
+  }
+}
+
 }  // namespace
+
+bool changes_settings(const AttachRequest& request, const Queue& installed) {
+  const Settings& settings = installed.settings;
+  if (settings.table &&
+      merged_options(settings.table->options, request.table) != settings.table->options) {
+    return true;
+  }
+  return (request.max_deaths && request.max_deaths != settings.max_deaths) ||
+         request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;
+}
 
 void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
                    const Consent& consent) {
-  const Preset preset = load_preset(request.preset);
+  const Preset preset = request.preset.empty() ? Preset() : load_preset(request.preset);
+  const bool is_table = request.preset.empty() || preset.declared;
+  if (!is_table && request.table != TableRequest()) {
+    throw std::invalid_argument(
+        fmt::format("preset {} takes neither --table nor its options", preset.name));
+  }
   if (preset.is_script) {
     attach_script_preset(database, preset, request, consent);
     return;
   }
   Connection connection(connection_to(database));
-  Queue queue = assumed_queue(preset, request.schema);
-  try {
-    queue = queue_to_attach(connection, preset, request);
-  } catch (const StoreError&) {
-    // The SQL can be reviewed without a database.
-    if (!consent.dry_run) throw;
-    apply_request(request, queue);
-    fmt::print("{}", render(queue, "-- The queue was not found. Assuming the table @table@.\n"));
-  }
+  const Queue queue =
+      is_table ? configure_queue(connection, request,
+                                 table_to_attach(connection_to(database), request, "attach"))
+               : preset_to_attach(connection, preset, request, consent);
   // A repair needs no option to say that the queue is supervised without the extension.
   const bool install_only =
       request.install_only || (queue.installed_revision != 0 && !has_extension(connection));
   const RunAs run_as = install_only ? RunAs::session : RunAs::extension;
+  const std::string table_summary = try_table(database, queue, run_as, consent);
   if (!consent.yes) print_attach_script(connection, queue, run_as);
+  if (!consent.yes && !consent.dry_run) fmt::print("\n{}", table_summary);
+  if (consent.dry_run) fmt::print(stderr, "{}", table_summary);
   if (consent.dry_run || !agreed(consent, "run this SQL")) return;
 
   install(connection_to(database), queue, run_as, request.lock_wait);
@@ -161,7 +225,8 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   }
   answer(database, install_only ? "installed" : "attached");
   if (database.json) return;
-  fmt::print("\n{}\n{}", describe_death_policy(queue.settings), application_notes(queue));
+  fmt::print("\n{}{}\n{}", consent.yes ? table_summary : "", describe_death_policy(queue.settings),
+             application_notes(queue));
   if (install_only) return;
   fmt::print("\nOther commands refer to this queue as the kind \"{}\".\n", queue.settings.kind);
   fmt::print("Restart the workers, and then run: ql3 supervise\n");

@@ -11,12 +11,29 @@
 
 namespace ql3::cli::presets {
 
-// A setting that is not given keeps its installed value.
+// --table, and the fields of TableOptions.
+struct TableRequest {
+  std::string name;
+  std::optional<std::string> running;
+  std::optional<std::string> requeue;
+  std::optional<std::string> fail;
+  std::optional<std::string> fail_when;
+  std::optional<std::string> then;
+  std::optional<std::string> type;
+  std::optional<std::string> ignore_columns;
+  std::optional<bool> inserter_runs;
+
+  bool operator==(const TableRequest&) const = default;
+};
+
+// A setting that is not given keeps its installed value. An attached table needs only its kind.
 struct AttachRequest {
   std::string preset;
+  TableRequest table;
   std::string schema;
   std::string kind;
   std::optional<int> max_deaths;
+  std::optional<Milliseconds> max_runtime;  // 0: off
   std::string on_death;
   std::optional<bool> trust_pooler;
   std::string objects;  // own-schema or queue-schema
@@ -34,6 +51,9 @@ struct DetachRequest {
 
 void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
                    const Consent& consent);
+
+// Whether `request` would change a setting of the installed queue.
+bool changes_settings(const AttachRequest& request, const Queue& installed);
 
 // Returns false, and does nothing, if the kind is not a preset's.
 bool detach_preset(const DatabaseOptions& database, const DetachRequest& request);

@@ -21,6 +21,10 @@ std::string find_damage(Connection& connection, const Queue& queue) {
   if (queue.attached_schema != queue.schema) {
     return fmt::format("the queue has moved from schema \"{}\"", queue.attached_schema);
   }
+  if (queue.preset.declared) {
+    if (queue.attached_table == queue.preset.table) return {};
+    return fmt::format("table \"{}\" has been renamed", queue.attached_table);
+  }
   if (!index_statements(connection, queue).empty()) {
     return fmt::format("index {} is missing or invalid, so recovery is slow",
                        queue.preset.index_name);

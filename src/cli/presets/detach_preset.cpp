@@ -64,7 +64,9 @@ bool detach_preset(const DatabaseOptions& database, const DetachRequest& request
     // The SQL can be reviewed without a database.
     if (!request.dry_run) throw;
   }
-  if (!queue && preset && request.dry_run) queue = assumed_queue(*preset, request.schema);
+  if (!queue && preset && !preset->declared && request.dry_run) {
+    queue = assumed_queue(*preset, request.schema);
+  }
   if (!queue) {
     if (request.schema.empty()) return false;
     throw std::invalid_argument(

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/queue.hpp"
+#include "cli/presets/table/installed.hpp"
 #include "core/limits.hpp"
 #include "core/names.hpp"
 
@@ -48,7 +49,7 @@ SELECT n.nspname, f.proname = $2::name, pg_catalog.pg_get_userbyid(f.proowner),
        = 'text, text, timestamp with time zone, text, jsonb'
  ORDER BY 2, 1)";
 
-struct JobTable {
+struct FoundTable {
   Queue queue;
   std::string trigger_home;  // of the function of its trigger ql3_taken
   std::string trigger_owner;
@@ -61,13 +62,13 @@ struct Installation {
   std::string alias_schema;  // if it is the queue's, the installer may create objects there
 };
 
-std::vector<JobTable> find_job_tables(Connection& connection, const Preset& preset) {
+std::vector<FoundTable> find_job_tables(Connection& connection, const Preset& preset) {
   std::vector<std::string> columns;
   columns.reserve(preset.columns.size());
   for (const std::string& each : preset.columns) columns.push_back(each.substr(0, each.find(':')));
   const Parameter parameters[] = {preset.table, array_parameter(columns), preset.index_name};
   const Result rows = connection.query(job_tables_query, parameters, detection_limit);
-  std::vector<JobTable> tables;
+  std::vector<FoundTable> tables;
   for (int row = 0; row < rows.rows(); ++row) {
     Queue queue = assumed_queue(preset, std::string(rows.text(row, 0)));
     queue.owner = rows.text(row, 1);
@@ -87,14 +88,8 @@ void read_installation(std::string_view comment, bool is_alias, bool has_table, 
   try {
     const auto stored = nlohmann::json::parse(comment);
     if (stored.at("preset") != queue.preset.name) return;
-    Settings settings;
-    stored.at("kind").get_to(settings.kind);
-    if (!is_kind(settings.kind)) return;
-    if (!stored.at("max_deaths").is_null()) settings.max_deaths = stored["max_deaths"].get<int>();
-    settings.fail_on_death = stored.at("on_death") == "fail";
-    stored.at("trust_pooler").get_to(settings.trust_pooler);
-    settings.own_schema = stored.value("own_schema", false);
-    settings.allow_published = stored.value("allow_published", false);
+    Settings settings = settings_from_json(stored);
+    if (!is_kind(settings.kind) || settings.table) return;
     if (settings.own_schema && is_alias) queue.installed_home = own_schema_of(settings.kind);
     queue.attached_schema = stored.value("schema", queue.schema);
     if (settings.own_schema && !is_alias) queue.schema = queue.attached_schema;
@@ -110,14 +105,14 @@ void read_installation(std::string_view comment, bool is_alias, bool has_table, 
 }
 
 std::vector<Installation> find_installations(Connection& connection, const Preset& preset,
-                                             const std::vector<JobTable>& tables) {
+                                             const std::vector<FoundTable>& tables) {
   const Parameter parameters[] = {preset.requeue_name(), preset.transition, preset.view};
   const Result rows = connection.query(transitions_query, parameters, detection_limit);
   std::vector<Installation> found;
   for (int row = 0; row < rows.rows(); ++row) {
     const std::string schema(rows.text(row, 0));
     const bool is_alias = rows.boolean(row, 1);
-    const bool has_table = std::ranges::any_of(tables, [&](const JobTable& table) {
+    const bool has_table = std::ranges::any_of(tables, [&](const FoundTable& table) {
       return table.queue.schema == schema && table.queue.has_columns;
     });
     Queue queue = assumed_queue(preset, schema);
@@ -144,7 +139,7 @@ std::vector<Installation> find_installations(Connection& connection, const Prese
   return found;
 }
 
-void pair_with_table(Queue installed, JobTable& table) {
+void pair_with_table(Queue installed, FoundTable& table) {
   installed.has_aliases = installed.has_aliases && installed.schema == table.queue.schema;
   installed.schema = table.queue.schema;
   installed.owner = table.queue.owner;
@@ -156,19 +151,19 @@ void pair_with_table(Queue installed, JobTable& table) {
 }
 
 // Any role can write a comment that names a schema, so the table must vouch for the installation.
-bool is_table_in_place(const Installation& installed, const JobTable& table) {
+bool is_table_in_place(const Installation& installed, const FoundTable& table) {
   const std::string& installer = installed.queue.installer;
   return table.queue.schema == installed.queue.schema &&
          (installer == table.queue.owner || installer == table.trigger_owner ||
           installed.alias_schema == table.queue.schema);
 }
 
-bool has_moved_with_trigger(const Installation& installed, const JobTable& table) {
+bool has_moved_with_trigger(const Installation& installed, const FoundTable& table) {
   return table.trigger_home == installed.queue.installed_home &&
          table.trigger_owner == installed.queue.installer;
 }
 
-bool may_be_its_successor(const Installation& installed, const JobTable& table) {
+bool may_be_its_successor(const Installation& installed, const FoundTable& table) {
   return table.queue.has_columns && table.queue.owner == installed.queue.installer;
 }
 
@@ -181,18 +176,39 @@ std::string kind_with_schema(const Queue& queue) {
   return kind.substr(0, kind_max);
 }
 
+bool is_among(const std::vector<Queue>& attached, const Queue& queue) {
+  return !queue.table_oid.empty() &&
+         std::ranges::find(attached, queue.table_oid, &Queue::table_oid) != attached.end();
+}
+
+// The tables that were attached by a declaration, and those of its name that are not attached.
+std::vector<Queue> declared_queues(Connection& connection, const Preset& preset,
+                                   const std::vector<Queue>& attached) {
+  std::vector<Queue> found = attached;
+  std::erase_if(found, [&](const Queue& each) { return each.preset.name != preset.name; });
+  const bool kind_is_taken = std::ranges::any_of(
+      attached, [&](const Queue& each) { return each.settings.kind == preset.kind; });
+  for (FoundTable& table : find_job_tables(connection, preset)) {
+    if (is_among(found, table.queue)) continue;
+    if (kind_is_taken) table.queue.settings.kind = kind_with_schema(table.queue);
+    found.push_back(std::move(table.queue));
+  }
+  return found;
+}
+
 }  // namespace
 
 std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
   if (preset.is_script) return {};
-  std::vector<JobTable> tables = find_job_tables(connection, preset);
+  if (preset.declared) return declared_queues(connection, preset, attached_tables(connection));
+  std::vector<FoundTable> tables = find_job_tables(connection, preset);
   std::vector<Installation> unpaired = find_installations(connection, preset, tables);
   const bool kind_is_taken = std::ranges::any_of(
       unpaired, [&](const Installation& each) { return each.queue.settings.kind == preset.kind; });
 
   for (const auto rule : {is_table_in_place, has_moved_with_trigger, may_be_its_successor}) {
     std::erase_if(unpaired, [&](const Installation& installed) {
-      const auto fits = [&](const JobTable& each) {
+      const auto fits = [&](const FoundTable& each) {
         return each.is_free() && rule(installed, each);
       };
       if (std::ranges::count_if(tables, fits) != 1) return false;
@@ -202,7 +218,7 @@ std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
   }
 
   std::vector<Queue> found;
-  for (JobTable& table : tables) {
+  for (FoundTable& table : tables) {
     if (kind_is_taken && table.is_free()) table.queue.settings.kind = kind_with_schema(table.queue);
     found.push_back(std::move(table.queue));
   }
@@ -211,11 +227,20 @@ std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
 }
 
 std::vector<Queue> detect_queues(Connection& connection) {
+  const std::vector<Queue> attached = attached_tables(connection);
   std::vector<Queue> all;
   for (const std::string& name : preset_names()) {
-    const std::vector<Queue> found = detect_queues(connection, load_preset(name));
+    const Preset preset = load_preset(name);
+    std::vector<Queue> found = preset.declared ? declared_queues(connection, preset, attached)
+                                               : detect_queues(connection, preset);
+    // A name such as "jobs" says nothing unless the table has all the library's columns.
+    std::erase_if(found, [&](const Queue& each) {
+      if (preset.declared && (each.installed_revision != 0 || !each.has_columns)) return true;
+      return each.installed_revision == 0 && is_among(attached, each);
+    });
     all.insert(all.end(), found.begin(), found.end());
   }
+  all.insert(all.end(), attached.begin(), attached.end());
   return all;
 }
 

@@ -48,6 +48,8 @@ void retry_while_locked(const Queue& queue, Milliseconds lock_wait,
   }
 }
 
+}  // namespace
+
 void require_owner_login(Connection& connection, const Queue& queue) {
   const Parameter parameters[] = {queue.owner};
   const Result role = connection.query(
@@ -60,8 +62,6 @@ void require_owner_login(Connection& connection, const Queue& queue) {
       fmt::format("connect as role \"{}\", which owns {}, or as a member that is no superuser",
                   queue.owner, render(queue, "@table@")));
 }
-
-}  // namespace
 
 void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
              Milliseconds lock_wait) {
@@ -79,6 +79,9 @@ void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as
   }
   retry_while_locked(queue, lock_wait,
                      [&] { connection.run(install_script(queue, run_as), install_step_limit); });
+  if (queue.preset.finish.empty()) return;
+  retry_while_locked(queue, lock_wait,
+                     [&] { connection.run(finish_script(queue, run_as), std::chrono::hours(1)); });
 }
 
 void uninstall(Connection& connection, const Queue& queue, Milliseconds lock_wait,

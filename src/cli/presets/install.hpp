@@ -14,6 +14,9 @@ namespace ql3::cli::presets {
 
 inline constexpr Milliseconds default_lock_wait = std::chrono::minutes(10);
 
+// For RunAs::session. Throws std::invalid_argument, which names the role.
+void require_owner_login(Connection& connection, const Queue& queue);
+
 // Checks the queue's release, builds the index, and creates or upgrades the other objects. Retries
 // for `lock_wait` while the table is locked. Can be rerun after any interruption.
 void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,

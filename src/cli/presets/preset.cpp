@@ -31,16 +31,6 @@ std::optional<std::string> directive(const std::string& line, std::string_view k
   return line.substr(mark.size());
 }
 
-// Returns whether `from` occurred.
-bool replace_in_template(std::string& text, std::string_view from, std::string_view to) {
-  bool found = false;
-  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-    text.replace(at, from.size(), to);
-    found = true;
-  }
-  return found;
-}
-
 std::string read_template(const std::string& name) {
   const std::filesystem::path path = preset_folder() / (name + ".sql");
   std::ifstream file(path);
@@ -120,6 +110,22 @@ std::vector<std::string> header_values(const std::string& header, std::string_vi
   return values;
 }
 
+// A repeated key continues the value.
+std::string header_text(const std::string& header, std::string_view key) {
+  return fmt::format("{}", fmt::join(header_values(header, key), " "));
+}
+
+TableOptions parse_declaration(const std::string& header) {
+  return {.running = header_text(header, "Running"),
+          .requeue = header_text(header, "Requeue"),
+          .fail = header_text(header, "Fail"),
+          .fail_when = header_text(header, "Fail-when"),
+          .then = header_text(header, "Then"),
+          .type = header_text(header, "Type"),
+          .ignore_columns = header_text(header, "Ignore-columns"),
+          .inserter_runs = header_text(header, "Inserter-runs") == "yes"};
+}
+
 void parse_preset_header(const std::string& header, Preset& preset) {
   const auto required = [&](std::string_view key) {
     const std::vector<std::string> values = header_values(header, key);
@@ -127,13 +133,15 @@ void parse_preset_header(const std::string& header, Preset& preset) {
     throw std::invalid_argument(
         fmt::format("preset {} needs one line \"-- {}: ...\"", preset.name, key));
   };
-  preset.revision = std::stoi(required("Revision"));
   preset.releases = required("Releases");
   preset.default_schema = required("Schema");
   preset.table = required("Table");
-  preset.records = required("Records");
-  preset.view = required("View");
-  preset.transition = required("Transition");
+  if (!preset.declared) {
+    preset.revision = std::stoi(required("Revision"));
+    preset.records = required("Records");
+    preset.view = required("View");
+    preset.transition = required("Transition");
+  }
   for (const std::string& limit : header_values(header, "Max-deaths")) {
     preset.default_max_deaths = std::stoi(limit);
   }
@@ -149,12 +157,32 @@ void parse_preset_header(const std::string& header, Preset& preset) {
     std::istringstream words(line);
     for (std::string name; words >> name;) preset.retired.push_back(name);
   }
-  std::istringstream index(fmt::format("{}", fmt::join(header_values(header, "Index"), " ")));
+  std::istringstream index(header_text(header, "Index"));
   index >> preset.index_name >> std::ws;
   std::getline(index, preset.index_definition);
 }
 
+void expand_templates(std::map<std::string, std::string> sections, Preset& preset) {
+  sections.merge(split_sections(common_template("defaults")));
+  preset.notes += sections["notes"];
+  preset.check = sections["check"] + common_template("check");
+  preset.install = expand_definitions(sections["install"], sections);
+  preset.finish = expand_definitions(sections["finish"], sections);
+  preset.remove = common_template("remove");
+  preset.damage = expand_definitions(common_template("damage"), sections);
+  preset.objects = objects_in_home(preset);
+}
+
 }  // namespace
+
+bool replace_in_template(std::string& text, std::string_view from, std::string_view to) {
+  bool found = false;
+  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
+    text.replace(at, from.size(), to);
+    found = true;
+  }
+  return found;
+}
 
 std::string common_template(const std::string& name) { return read_template("common/" + name); }
 
@@ -183,6 +211,12 @@ Preset load_preset(const std::string& name) {
   std::replace(preset.kind.begin(), preset.kind.end(), '-', '_');
   const std::string text = read_template(preset.name);
   auto sections = split_sections(text);
+  if (!header_values(sections[""], "Running").empty()) {
+    preset.declared = parse_declaration(sections[""]);
+    parse_preset_header(sections[""], preset);
+    preset.notes = sections["notes"];
+    return preset;
+  }
   if (!sections.contains("install")) {
     preset.is_script = true;
     preset.install = text;
@@ -190,13 +224,31 @@ Preset load_preset(const std::string& name) {
     return preset;
   }
   parse_preset_header(sections[""], preset);
-  sections.merge(split_sections(common_template("defaults")));
-  preset.notes = sections["notes"];
-  preset.check = sections["check"] + common_template("check");
-  preset.install = expand_definitions(sections["install"], sections);
-  preset.remove = common_template("remove");
-  preset.damage = expand_definitions(common_template("damage"), sections);
-  preset.objects = objects_in_home(preset);
+  expand_templates(std::move(sections), preset);
+  return preset;
+}
+
+Preset preset_for_table(const std::string& name, const std::string& kind,
+                        const std::string& table) {
+  Preset preset;
+  // A later release may have attached the table by a declaration that this one lacks.
+  if (input::match_name(name, preset_names())) preset = load_preset(name);
+  if (!preset.declared) {
+    preset = {};
+    preset.name = custom_table_preset;
+    preset.releases = "a job table";
+    preset.declared.emplace();
+  }
+  auto sections = split_sections(common_template("table"));
+  preset.revision = std::stoi(header_text(sections[""], "Revision"));
+  if (!preset.default_max_deaths) {
+    preset.default_max_deaths = std::stoi(header_text(sections[""], "Max-deaths"));
+  }
+  preset.kind = kind;
+  preset.table = table;
+  preset.records = preset.prefix() + "_attempts";
+  preset.columns.clear();  // The options say which columns are needed.
+  expand_templates(std::move(sections), preset);
   return preset;
 }
 

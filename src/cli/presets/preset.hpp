@@ -4,7 +4,10 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
+
+#include "cli/presets/table/job_table.hpp"
 
 namespace ql3::cli::presets {
 
@@ -27,11 +30,14 @@ struct Preset {
   std::vector<std::string> objects;       // what `install` creates in the preset's home
   std::vector<std::string> retired;       // objects of earlier revisions
   std::optional<int> default_max_deaths;  // for queues that store no attempt limit
+  // Set if the preset only declares the options of --table. See preset_for_table().
+  std::optional<TableOptions> declared;
 
   // Templates, with their includes and definitions expanded.
   std::string notes;
   std::string check;
   std::string install;
+  std::string finish;  // runs after `install`, once the table's lock is released
   std::string remove;
   std::string damage;  // a PL/pgSQL block
 
@@ -48,5 +54,11 @@ std::vector<std::string> preset_names();
 
 // Ignores case and separators. Throws std::invalid_argument, which lists the known names.
 Preset load_preset(const std::string& name);
+
+// The table template for one table. `name` is a declaration's, or else custom_table_preset.
+Preset preset_for_table(const std::string& name, const std::string& kind, const std::string& table);
+
+// Returns whether `from` occurred.
+bool replace_in_template(std::string& text, std::string_view from, std::string_view to);
 
 }  // namespace ql3::cli::presets

@@ -8,6 +8,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/presets/table/installed.hpp"
+
 namespace ql3::cli::presets {
 
 std::string Queue::home() const {
@@ -24,6 +26,7 @@ std::string own_schema_of(const std::string& kind) {
 }
 
 std::string repair_command(const Queue& queue) {
+  if (queue.preset.declared) return "ql3 attach --kind " + queue.settings.kind;
   return fmt::format("ql3 attach --preset {} --kind {}", queue.preset.name, queue.settings.kind);
 }
 
@@ -68,7 +71,16 @@ std::string installation_comment(const Queue& queue) {
                            {"own_schema", settings.own_schema},
                            {"allow_published", settings.allow_published}};
   if (settings.max_deaths) stored["max_deaths"] = *settings.max_deaths;
-  return stored.dump();
+  if (settings.max_runtime.count() != 0) stored["max_runtime_ms"] = settings.max_runtime.count();
+  if (settings.table) {
+    stored["table"] = queue.preset.table;
+    stored["job_table"] = table_as_json(*settings.table);
+  }
+  try {
+    return stored.dump();
+  } catch (const nlohmann::json::type_error&) {
+    throw std::invalid_argument("an option is not valid UTF-8");
+  }
 }
 
 }  // namespace ql3::cli::presets

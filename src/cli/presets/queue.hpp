@@ -8,6 +8,7 @@
 
 #include "cli/presets/preset.hpp"
 #include "client/connection.hpp"
+#include "client/duration.hpp"
 
 namespace ql3::cli::presets {
 
@@ -19,6 +20,8 @@ struct Settings {
   bool trust_pooler = false;
   bool own_schema = true;  // false: the objects are in the queue's schema
   bool allow_published = false;
+  Milliseconds max_runtime{0};    // 0: off
+  std::optional<JobTable> table;  // for the table template
 };
 
 struct Queue {
@@ -34,6 +37,7 @@ struct Queue {
   // Where the installed objects are. Migrations can move them, or the table without them.
   std::string installed_home;
   std::string attached_schema;              // the queue's, at the last attach
+  std::string attached_table;               // likewise, for the table template
   std::vector<std::string> former_schemas;  // the queue's, and any other with an alias
   bool has_aliases = false;
   std::string installer;  // owns the installed objects
@@ -57,7 +61,8 @@ std::string repair_command(const Queue& queue);
 Queue assumed_queue(const Preset& preset, const std::string& schema);
 
 // Every schema that has the preset's table or its installed objects. A queue without the preset is
-// offered the preset's kind, or KIND_SCHEMA if another queue has that.
+// offered the preset's kind, or KIND_SCHEMA if another queue has that. The second form includes the
+// tables that were attached with --table.
 std::vector<Queue> detect_queues(Connection& connection, const Preset& preset);
 std::vector<Queue> detect_queues(Connection& connection);
 

@@ -46,8 +46,9 @@ std::vector<ReadyCheck> check_revisions(Connection& connection) {
                                queue.schema, queue.installed_revision);
     if (!check.ok) {
       check.detail += fmt::format("; a newer one exists (revision {})", queue.preset.revision);
-      check.remedy =
-          fmt::format("ql3 attach --preset {}{}", queue.preset.name, schema_argument(queue));
+      check.remedy = queue.preset.declared ? repair_command(queue)
+                                           : fmt::format("ql3 attach --preset {}{}",
+                                                         queue.preset.name, schema_argument(queue));
     }
     checks.push_back(std::move(check));
     if (queue.installed_revision == queue.preset.revision) {

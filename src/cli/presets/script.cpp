@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/table/placeholders.hpp"
 
 namespace ql3::cli::presets {
 
@@ -50,15 +51,22 @@ std::string schema_in_sql(const Queue& queue, const std::string& schema) {
 }
 
 // The start of a string literal, which the template continues and closes.
-std::string schema_in_literal(const Queue& queue, const std::string& schema) {
-  std::string start = sql_literal(needs_no_quotes(queue, schema) ? schema : double_quoted(schema));
+std::string open_literal(const std::string& text) {
+  std::string start = sql_literal(text);
   start.pop_back();
   return start;
 }
 
+std::string schema_in_literal(const Queue& queue, const std::string& schema,
+                              const std::string& rest = {}) {
+  return open_literal((needs_no_quotes(queue, schema) ? schema : double_quoted(schema)) + rest);
+}
+
 // Spelled with its dot, so that replacing "public." adapts a printed script to another schema.
 std::string schema_as_name(const Queue& queue, const std::string& schema) {
-  if (schema != queue.preset.default_schema) return sql_literal(schema) + "::name";
+  if (schema != queue.preset.default_schema || queue.preset.declared) {
+    return sql_literal(schema) + "::name";
+  }
   return fmt::format("(parse_ident('{}.{}'))[1]::name", schema, queue.preset.table);
 }
 
@@ -73,6 +81,10 @@ std::map<std::string, std::string> placeholders_of(const Queue& queue) {
   const std::string home = schema_in_sql(queue, queue.home());
   const std::string schema_literal = schema_in_literal(queue, queue.schema);
   const std::string home_literal = schema_in_literal(queue, queue.home());
+  const std::string table =
+      schema + "." + (preset.declared ? sql_identifier(preset.table) : preset.table);
+  const std::string table_literal = schema_in_literal(
+      queue, queue.schema, "." + (preset.declared ? double_quoted(preset.table) : preset.table));
   std::string max_deaths = settings.max_deaths ? std::to_string(*settings.max_deaths) : "NULL";
   if (settings.fail_on_death) max_deaths = "1";
   // Sessions outlive an attach, and must not reuse what they cached under other settings.
@@ -80,46 +92,51 @@ std::map<std::string, std::string> placeholders_of(const Queue& queue) {
 
   std::vector<std::string> all_names = preset.objects;
   all_names.insert(all_names.end(), preset.retired.begin(), preset.retired.end());
-  all_names.insert(all_names.end(), {preset.view, preset.transition});
-  if (!preset.index_name.empty()) all_names.push_back(preset.index_name);
+  all_names.insert(all_names.end(), {preset.view, preset.transition, preset.index_name});
+  std::erase(all_names, "");
   std::set<std::string> places = {schema_as_name(queue, queue.schema),
                                   schema_as_name(queue, own_schema_of(settings.kind))};
   for (const std::string& each : queue.former_schemas) places.insert(schema_as_name(queue, each));
   if (!queue.installed_home.empty()) places.insert(schema_as_name(queue, queue.installed_home));
 
-  return {{"@schema@", schema},
-          {"'@schema@", schema_literal},
-          {"@schema_name@", schema_as_name(queue, queue.schema)},
-          {"@home@", home},
-          {"'@home@", home_literal},
-          {"@home_name@", schema_as_name(queue, queue.home())},
-          {"@own_schema@", schema_as_name(queue, own_schema_of(settings.kind))},
-          {"@places@", fmt::format("ARRAY[{}]", fmt::join(places, ", "))},
-          {"@prefix@", preset.prefix()},
-          {"@table@", schema + "." + preset.table},
-          {"'@table@", schema_literal + "." + preset.table},
-          {"@table_name@", preset.table},
-          {"@source@", home + "." + preset.source_name()},
-          {"'@source@", home_literal + "." + preset.source_name()},
-          {"@transition@", home + "." + preset.requeue_name()},
-          {"'@transition@", home_literal + "." + preset.requeue_name()},
-          {"@view_name@", preset.view},
-          {"@transition_name@", preset.transition},
-          {"@index_name@", preset.index_name.empty() ? preset.prefix() : preset.index_name},
-          {"@records@", preset.records},
-          {"@home_names@", name_array(preset.objects)},
-          {"@retired_names@", name_array(preset.retired)},
-          {"@all_names@", name_array(all_names)},
-          {"@former_owner@", sql_literal(queue.trusts_installer ? queue.installer : "") + "::name"},
-          {"@installed_revision@", std::to_string(queue.installed_revision)},
-          {"@home_changes@", queue.installed_home != queue.home() ? "true" : "false"},
-          {"@settings@", sql_literal(installation_comment(queue))},
-          {"@repair@", repair_command(queue)},
-          {"@releases@", preset.releases},
-          {"@columns@", fmt::format("{}", fmt::join(preset.columns, ", "))},
-          {"@max_deaths@", max_deaths},
-          {"@trust_pooler@", settings.trust_pooler ? "true" : "false"},
-          {"@cache@", fmt::format("ql3_preset.worker_{:x}", cache)}};
+  std::map<std::string, std::string> values = {
+      {"@schema@", schema},
+      {"'@schema@", schema_literal},
+      {"@schema_name@", schema_as_name(queue, queue.schema)},
+      {"@home@", home},
+      {"'@home@", home_literal},
+      {"@home_name@", schema_as_name(queue, queue.home())},
+      {"@own_schema@", schema_as_name(queue, own_schema_of(settings.kind))},
+      {"@places@", fmt::format("ARRAY[{}]", fmt::join(places, ", "))},
+      {"@prefix@", preset.prefix()},
+      {"@table@", table},
+      {"'@table@", table_literal},
+      {"'@table_name@", open_literal(preset.table)},
+      {"@source@", home + "." + preset.source_name()},
+      {"'@source@", home_literal + "." + preset.source_name()},
+      {"@transition@", home + "." + preset.requeue_name()},
+      {"'@transition@", home_literal + "." + preset.requeue_name()},
+      {"@view_name@", preset.view},
+      {"@transition_name@", preset.transition},
+      {"@index_name@", preset.index_name.empty() ? preset.prefix() : preset.index_name},
+      {"@records@", preset.records},
+      {"@home_names@", name_array(preset.objects)},
+      {"@retired_names@", name_array(preset.retired)},
+      {"@all_names@", name_array(all_names)},
+      {"@former_owner@", sql_literal(queue.trusts_installer ? queue.installer : "") + "::name"},
+      {"@installed_revision@", std::to_string(queue.installed_revision)},
+      {"@home_changes@", queue.installed_home != queue.home() ? "true" : "false"},
+      {"@settings@", sql_literal(installation_comment(queue))},
+      {"@repair@", repair_command(queue)},
+      {"@releases@", preset.releases},
+      {"@columns@", fmt::format("{}", fmt::join(preset.columns, ", "))},
+      {"@max_deaths@", max_deaths},
+      {"@trust_pooler@", settings.trust_pooler ? "true" : "false"},
+      {"@cache@", fmt::format("ql3_preset.worker_{:x}", cache)}};
+  if (settings.table) {
+    values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));
+  }
+  return values;
 }
 
 // One statement, so that statement_timeout limits all of it.
@@ -190,6 +207,18 @@ std::string install_script(const Queue& queue, RunAs run_as) {
                 fmt::format("{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock, short_timeouts,
                             common_template("prepare"), as_table_owner(run_as, body),
                             queue.settings.own_schema ? "" : common_template("drop-schema")));
+}
+
+std::string finish_script(const Queue& queue, RunAs run_as) {
+  return render(queue, fmt::format("{}SET LOCAL lock_timeout = '200ms';\n"
+                                   "SET LOCAL statement_timeout = 0;\n{}COMMIT;\n",
+                                   script_start, as_table_owner(run_as, queue.preset.finish)));
+}
+
+std::string trial_script(const Queue& queue, RunAs run_as, std::string_view body) {
+  return render(queue, fmt::format("{}SET LOCAL lock_timeout = '10s';\n"
+                                   "SET LOCAL statement_timeout = '30s';\n{}ROLLBACK;\n",
+                                   script_start, as_table_owner(run_as, body)));
 }
 
 std::string remove_script(Queue queue, std::string_view first) {

@@ -26,6 +26,9 @@ std::string application_notes(const Queue& queue);
 std::string check_script(const Queue& queue, RunAs run_as, bool adds_tables);
 std::string damage_script(const Queue& queue);
 std::string install_script(const Queue& queue, RunAs run_as);
+std::string finish_script(const Queue& queue, RunAs run_as);
+// Runs the template `body` as the table's owner, and rolls back.
+std::string trial_script(const Queue& queue, RunAs run_as, std::string_view body);
 // `first` is SQL that commits or fails together with the removal.
 std::string remove_script(Queue queue, std::string_view first = {});
 

@@ -13,6 +13,8 @@
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/table/guess.hpp"
+#include "cli/presets/table/request.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
 
@@ -26,6 +28,7 @@ class SourceSetup {
       : request_(request), bridged_(bridged), queue_(connection_to(request.database)) {}
 
   std::vector<SourceName> run() {
+    check_options();
     if (!request_.consent.yes && perform({true, false}) &&
         !agreed(request_.consent, "run this SQL")) {
       return {};
@@ -40,6 +43,32 @@ class SourceSetup {
   }
 
  private:
+  void check_options() const {
+    const presets::AttachRequest& queue = request_.queue;
+    if (queue.table.name.empty() && queue.table != presets::TableRequest()) {
+      throw std::invalid_argument("--running, --requeue and related options need --table");
+    }
+    if (!request_.view.empty() &&
+        (!queue.table.name.empty() || queue.max_deaths || queue.max_runtime)) {
+      throw std::invalid_argument("--view excludes --table, --max-deaths and --max-runtime");
+    }
+    if (!queue.table.name.empty() && request_.kinds.size() > 1) {
+      throw std::invalid_argument("--table takes at most one --kind");
+    }
+  }
+
+  // The table as it is installed, or else as it would be.
+  presets::Queue own_table() {
+    presets::AttachRequest request = request_.queue;
+    if (!request_.kinds.empty()) request.kind = request_.kinds[0];
+    presets::Queue wanted =
+        presets::table_to_attach(connection_to(request_.database), request, "watch");
+    for (const presets::Queue& each : presets::detect_queues(queue_)) {
+      if (each.settings.table && each.table_oid == wanted.table_oid) return each;
+    }
+    return wanted;
+  }
+
   bool is_selected(const std::string& kind) const {
     const auto& kinds = request_.kinds;
     return kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end();
@@ -81,7 +110,9 @@ class SourceSetup {
   // Prints or runs the missing steps. Returns whether there were any.
   bool perform(const Consent& consent) {
     bool any = false;
-    if (request_.view.empty()) {
+    if (!request_.queue.table.name.empty()) {
+      any = add_preset(own_table(), consent);
+    } else if (request_.view.empty()) {
       for (const presets::Queue& queue : presets::detect_queues(queue_)) {
         if (is_usable(queue) && add_preset(queue, consent)) any = true;
       }
@@ -109,13 +140,22 @@ class SourceSetup {
 
   static SourceName name_of(const presets::Queue& queue) {
     const std::string schema = presets::sql_identifier(queue.schema);
+    if (queue.preset.declared) {  // It has no aliases.
+      const std::string home = presets::sql_identifier(queue.home());
+      return {queue.settings.kind, schema, home + "." + queue.preset.source_name(),
+              home + "." + queue.preset.requeue_name(), true};
+    }
     return {queue.settings.kind, schema, schema + "." + queue.preset.view,
             schema + "." + queue.preset.transition, true};
   }
 
   void attach(const presets::Queue& queue, const Consent& consent) {
-    presets::AttachRequest request;
-    request.preset = queue.preset.name;
+    presets::AttachRequest request = request_.queue;
+    if (queue.preset.name != presets::custom_table_preset) request.preset = queue.preset.name;
+    if (queue.settings.table) {
+      request.table.name = presets::double_quoted(queue.preset.table);
+      request.kind = queue.settings.kind;
+    }
     request.schema = queue.schema;
     request.install_only = bridged_;
     request.allow_published = request_.allow_published;
@@ -152,18 +192,23 @@ class SourceSetup {
   }
 
   bool add_preset(const presets::Queue& queue, const Consent& consent) {
-    const bool is_new = queue.installed_revision == 0 || !registration_of(queue.settings.kind);
+    const bool is_changed = presets::changes_settings(request_.queue, queue);
+    const bool is_new =
+        queue.installed_revision == 0 || is_changed || !registration_of(queue.settings.kind);
     if (!is_new) {
       // Not while the missing steps of other queues are only shown.
       if (consent.dry_run != request_.consent.dry_run || !maintain(queue)) return false;
-    } else if (!bridged_ || queue.installed_revision == 0 || !reason_to_repair(queue).empty()) {
+    } else if (!bridged_ || queue.installed_revision == 0 || is_changed ||
+               !reason_to_repair(queue).empty()) {
       attach(queue, consent);
     }
     if (!bridged_) return is_new;
     // A second queue of the same preset gets its kind only when it is installed.
-    const auto now =
-        presets::choose_queue(presets::detect_queues(queue_, queue.preset), queue.schema);
-    return add_source(name_of(now.value_or(queue)), consent) || is_new;
+    const std::vector<presets::Queue> now = presets::detect_queues(queue_);
+    const auto same = std::ranges::find_if(now, [&](const presets::Queue& each) {
+      return each.table_oid == queue.table_oid && each.preset.name == queue.preset.name;
+    });
+    return add_source(name_of(same == now.end() ? queue : *same), consent) || is_new;
   }
 
   SourceName own_source() {
@@ -215,14 +260,22 @@ class SourceSetup {
     for (const std::string& name : presets::preset_names()) {
       tables.push_back(fmt::format("{} ({})", presets::load_preset(name).table, name));
     }
+    std::string hint =
+        "Run the queue's migrations first. For your own table, pass --table, --running and "
+        "--requeue; for a view, pass --kind, --view and --transition.";
+    const std::vector<std::string> guesses =
+        presets::guess_commands(connection_to(request_.database), "watch");
+    if (!guesses.empty()) {
+      hint = fmt::format("These look like job tables. Check and edit a guess before you run it: {}",
+                         fmt::join(guesses, " ; "));
+    }
     throw StoreError(
         "55000",
         {request_.kinds.empty()
              ? "found no queue to watch"
              : fmt::format("found no queue of kind {}", fmt::join(request_.kinds, ", ")),
          fmt::format("Looked in every schema for these tables: {}.", fmt::join(tables, ", ")),
-         "Run the queue's migrations first. For a custom queue, pass --kind, --view and "
-         "--transition."});
+         hint});
   }
 
   const SetupRequest& request_;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/command.hpp"
+#include "cli/presets/commands.hpp"
 #include "cli/watch/bridge/source.hpp"
 
 namespace ql3::cli::watch {
@@ -16,6 +17,7 @@ struct SetupRequest {
   std::string view;
   std::string transition;
   bool allow_published = false;
+  presets::AttachRequest queue;  // what presets::add_queue_options() sets
 };
 
 // With `bridged`, sources are registered for watchers; otherwise with the database's extension.

@@ -1,0 +1,72 @@
+#include "cli/presets/attach_options.hpp"
+
+#include <chrono>
+
+namespace ql3::cli::presets {
+
+namespace {
+
+constexpr const char* table_group = "Any job table";
+
+void add_sql_option(CLI::App& app, const char* name, const char* type,
+                    std::optional<std::string>& into, const char* about) {
+  app.add_option_function<std::string>(
+         name, [&into](const std::string& text) { into = text; }, about)
+      ->type_name(type)
+      ->group(table_group);
+}
+
+void add_max_runtime(CLI::App& app, std::optional<Milliseconds>& into) {
+  app.add_option_function<std::string>(
+         "--max-runtime",
+         [&into](const std::string& text) {
+           into = text == "off" ? Milliseconds(0) : parse_duration(text);
+         },
+         "stop the worker of a job that has run for longer than this, and requeue the job (needs "
+         "ql3 run; default off)")
+      ->check([](const std::string& text) -> std::string {
+        if (text == "off") return {};
+        return duration_fault(text, std::chrono::seconds(1), std::chrono::days(30));
+      })
+      ->type_name("TIME|off");
+}
+
+}  // namespace
+
+CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
+  app.add_option("--max-deaths", into.max_deaths,
+                 "fail a job when this many of its workers have died (default: the queue's "
+                 "attempt limit, or 5 if it stores none)")
+      ->check(CLI::Range(1, 1'000'000));
+  add_max_runtime(app, into.max_runtime);
+
+  TableRequest& table = into.table;
+  CLI::Option* const name =
+      app.add_option("--table", table.name, "a job table without a preset, spelled as in SQL")
+          ->check(blank_fault)
+          ->type_name("NAME")
+          ->group(table_group);
+  add_sql_option(app, "--running", "CONDITION", table.running,
+                 "true while a worker has the job; compares columns with constants");
+  add_sql_option(app, "--requeue", "ASSIGNMENTS", table.requeue, "SET list that requeues a job");
+  add_sql_option(app, "--fail", "ASSIGNMENTS", table.fail,
+                 "SET list for a job's last death (default: leave the job to the operator)");
+  add_sql_option(app, "--fail-when", "CONDITION", table.fail_when,
+                 "true if the job has no attempt left, so that --fail applies");
+  add_sql_option(app, "--then", "STATEMENT", table.then,
+                 "runs after a requeue, for example to wake workers; the row is \"job\"");
+  add_sql_option(app, "--type", "EXPRESSION", table.type, "the job's type, for display");
+  add_sql_option(app, "--ignore-columns", "A,B", table.ignore_columns,
+                 "columns of a running job that other processes may change without taking it over");
+  app.add_flag_callback(
+         "--inserter-runs", [&table] { table.inserter_runs = true; },
+         "a process that inserts a running job also executes it")
+      ->group(table_group);
+  app.add_flag_callback(
+         "--no-inserter-runs", [&table] { table.inserter_runs = false; },
+         "undo an earlier --inserter-runs")
+      ->group(table_group);
+  return name;
+}
+
+}  // namespace ql3::cli::presets

@@ -1,0 +1,20 @@
+// Suggests the options of --table. A guess often lacks a clause, so it is only ever printed.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/presets/table/catalog.hpp"
+
+namespace ql3::cli::presets {
+
+// "ql3 COMMAND --table ... --running ... --requeue ...", with blanks for what cannot be guessed.
+std::string guess_command(const ConnectionOptions& database, const TableName& table,
+                          std::string_view command);
+
+// Such a command for each table that looks like a job table, up to ten.
+std::vector<std::string> guess_commands(const ConnectionOptions& database,
+                                        std::string_view command);
+
+}  // namespace ql3::cli::presets

@@ -1,0 +1,126 @@
+#include "cli/presets/table/installed.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <stdexcept>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/presets/table/placeholders.hpp"
+#include "core/names.hpp"
+
+namespace ql3::cli::presets {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TableOptions, running, requeue, fail, fail_when, then, type,
+                                   ignore_columns, inserter_runs)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TableColumn, name, type_schema, type, operator_schema)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(JobTable, options, key, columns, search_path)
+
+namespace {
+
+constexpr auto installed_tables_limit = std::chrono::seconds(30);
+
+constexpr const char* table_comments_query = R"(
+SET LOCAL search_path = pg_catalog, pg_temp;
+SELECT n.nspname, f.proname, pg_get_userbyid(f.proowner), d.description
+  FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = f.pronamespace
+  JOIN pg_description AS d ON d.objoid = f.oid AND d.classoid = f.tableoid
+ WHERE f.proname ~ '^ql3_.*_(requeue|taken)$' AND n.nspname !~ '^pg_'
+   AND strpos(d.description, '"job_table"') > 0
+ ORDER BY 1, 2)";
+
+// The table in the recorded place, or else the one that has moved with the trigger. Any role can
+// write a comment, and a repair runs the SQL in it as the table's owner. So the table must belong
+// to the comment's author, or have a trigger of that role.
+constexpr const char* vouching_table_query = R"(
+SELECT t.oid, n.nspname, t.relname, pg_catalog.pg_get_userbyid(t.relowner), has.trigger
+  FROM pg_catalog.pg_class AS t JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace,
+       LATERAL (SELECT t.oid IN (
+         SELECT g.tgrelid FROM pg_catalog.pg_trigger AS g
+           JOIN pg_catalog.pg_proc AS f ON f.oid = g.tgfoid
+           JOIN pg_catalog.pg_namespace AS home ON home.oid = f.pronamespace
+          WHERE g.tgname = 'ql3_taken' AND g.tgparentid = 0::oid AND f.proname = $5::name
+            AND home.nspname = $4::name AND pg_catalog.pg_get_userbyid(f.proowner) = $3::name),
+         n.nspname = $1::name AND t.relname = $2::name) AS has (trigger, place)
+ WHERE t.relkind IN ('r', 'p')
+   AND (has.trigger OR has.place AND pg_catalog.pg_get_userbyid(t.relowner) = $3::name)
+ ORDER BY has.place DESC LIMIT 1)";
+
+// Null if the comment is not one that this function's attach could have written.
+std::optional<Queue> read_table_comment(std::string_view comment, std::string_view function) {
+  try {
+    const auto stored = nlohmann::json::parse(comment);
+    Queue queue;
+    queue.settings = settings_from_json(stored);
+    const std::string& kind = queue.settings.kind;
+    const std::string prefix = "ql3_" + kind;
+    if (!queue.settings.table || queue.settings.table->key.empty() || !is_kind(kind) ||
+        (function != prefix + "_requeue" && function != prefix + "_taken")) {
+      return std::nullopt;
+    }
+    table_placeholders(*queue.settings.table, "", "");
+    queue.preset = preset_for_table(stored.at("preset").get<std::string>(), kind,
+                                    stored.at("table").get<std::string>());
+    stored.at("revision").get_to(queue.installed_revision);
+    stored.at("schema").get_to(queue.schema);
+    queue.attached_schema = queue.schema;
+    queue.attached_table = queue.preset.table;
+    queue.former_schemas = {queue.schema};
+    return queue;
+  } catch (const nlohmann::json::exception&) {
+    return std::nullopt;
+  } catch (const std::invalid_argument&) {
+    return std::nullopt;
+  }
+}
+
+void find_attached_table(Connection& connection, Queue& queue) {
+  const Parameter parameters[] = {queue.schema, queue.preset.table, queue.installer,
+                                  queue.installed_home, queue.preset.prefix() + "_taken"};
+  const Result table = connection.query(vouching_table_query, parameters, installed_tables_limit);
+  if (table.rows() == 0) return;
+  queue.table_oid = table.text(0, 0);
+  queue.schema = table.text(0, 1);
+  queue.preset.table = table.text(0, 2);
+  queue.owner = table.text(0, 3);
+  queue.trusts_installer = table.boolean(0, 4);
+  queue.has_columns = true;
+}
+
+}  // namespace
+
+nlohmann::json table_as_json(const JobTable& table) { return table; }
+
+Settings settings_from_json(const nlohmann::json& stored) {
+  Settings settings;
+  stored.at("kind").get_to(settings.kind);
+  if (!stored.at("max_deaths").is_null()) settings.max_deaths = stored["max_deaths"].get<int>();
+  settings.fail_on_death = stored.at("on_death") == "fail";
+  stored.at("trust_pooler").get_to(settings.trust_pooler);
+  settings.own_schema = stored.value("own_schema", false);
+  settings.allow_published = stored.value("allow_published", false);
+  settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
+  if (stored.contains("job_table")) settings.table = stored["job_table"].get<JobTable>();
+  return settings;
+}
+
+std::vector<Queue> attached_tables(Connection& connection) {
+  const Result rows = connection.query_script(table_comments_query, installed_tables_limit);
+  std::vector<Queue> found;
+  for (int row = 0; row < rows.rows(); ++row) {
+    std::optional<Queue> queue = read_table_comment(rows.text(row, 3), rows.text(row, 1));
+    if (!queue) continue;
+    queue->installed_home = rows.text(row, 0);
+    queue->installer = rows.text(row, 2);
+    const bool is_second_copy = std::ranges::any_of(found, [&](const Queue& each) {
+      return each.settings.kind == queue->settings.kind &&
+             each.installed_home == queue->installed_home && each.installer == queue->installer;
+    });
+    if (is_second_copy) continue;
+    find_attached_table(connection, *queue);
+    found.push_back(std::move(*queue));
+  }
+  return found;
+}
+
+}  // namespace ql3::cli::presets

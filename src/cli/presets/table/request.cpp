@@ -1,0 +1,186 @@
+#include "cli/presets/table/request.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <optional>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/table/catalog.hpp"
+#include "cli/presets/table/guess.hpp"
+#include "cli/presets/table/installed.hpp"
+#include "cli/presets/table/sql_text.hpp"
+#include "client/store_error.hpp"
+#include "core/names.hpp"
+
+namespace ql3::cli::presets {
+
+namespace {
+
+// The kind is part of object names, which PostgreSQL cuts at 63 bytes.
+constexpr std::size_t table_kind_max = 32;
+
+std::string kind_from_name(const std::string& name) {
+  std::string kind;
+  for (const unsigned char each : name) {
+    kind += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(std::tolower(each)) : '_';
+  }
+  if (!is_kind(kind)) kind = "table_" + kind;
+  return kind.substr(0, table_kind_max);
+}
+
+// The names of a hand-written preset's objects would be the table's too.
+bool is_reserved_kind(const std::string& kind) {
+  return kind == "dispatch" || std::ranges::any_of(preset_names(), [&](const std::string& name) {
+           const Preset preset = load_preset(name);
+           return !preset.declared && preset.kind == kind;
+         });
+}
+
+TableName declared_table(Connection& connection, const Preset& preset, const std::string& schema) {
+  const std::optional<Queue> queue = choose_queue(detect_queues(connection, preset), schema);
+  if (!queue || !queue->has_columns) {
+    throw StoreError(
+        "55000",
+        {fmt::format("there is no table {} with the columns of {}", preset.table, preset.releases),
+         fmt::format("Required columns: {}.", fmt::join(preset.columns, ", ")),
+         "Connect to the queue's database, and run the queue's migrations first. If the "
+         "table has another name, add --table."});
+  }
+  return {queue->table_oid, queue->schema, queue->preset.table, queue->owner};
+}
+
+TableName requested_table(Connection& connection, const AttachRequest& request,
+                          const std::vector<Queue>& attached) {
+  if (!request.table.name.empty())
+    return find_table(connection, request.table.name, request.schema);
+  for (const Queue& each : attached) {
+    if (each.settings.kind != request.kind || each.owner.empty()) continue;
+    if (!request.schema.empty() && request.schema != each.schema) continue;
+    return {each.table_oid, each.schema, each.preset.table, each.owner};
+  }
+  if (!request.preset.empty()) {
+    return declared_table(connection, load_preset(request.preset), request.schema);
+  }
+  throw std::invalid_argument(fmt::format(
+      "no attached table has the kind {}; name the table with --table, or a queue with --preset",
+      request.kind));
+}
+
+// The table's installation, or one that has lost its table and belongs to this table's owner.
+std::optional<Queue> installation_for(const TableName& table, const std::string& kind,
+                                      const std::vector<Queue>& attached) {
+  for (const Queue& each : attached) {
+    if (each.table_oid == table.oid) return each;
+  }
+  for (const Queue& each : attached) {
+    if (each.owner.empty() && each.installer == table.owner && each.settings.kind == kind) {
+      return each;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string kind_for_new_table(const AttachRequest& request, const TableName& table,
+                               const std::string& default_kind,
+                               const std::vector<Queue>& attached) {
+  const auto user_of = [&](const std::string& kind) {
+    return std::ranges::find_if(attached,
+                                [&](const Queue& each) { return each.settings.kind == kind; });
+  };
+  std::string kind = request.kind.empty() ? default_kind : request.kind;
+  if (request.kind.empty() && (user_of(kind) != attached.end() || is_reserved_kind(kind))) {
+    kind = kind_from_name(kind + "_" + table.schema);
+  }
+  if (const auto other = user_of(kind); other != attached.end()) {
+    throw OptionError("--kind", fmt::format("{} belongs to table {}.{}; choose another", kind,
+                                            other->schema, other->preset.table));
+  }
+  if (!is_kind(kind) || kind.size() > table_kind_max || is_reserved_kind(kind)) {
+    throw OptionError("--kind", fmt::format("a table's kind has at most {} lower-case letters, "
+                                            "digits or underscores, and is not a preset's",
+                                            table_kind_max));
+  }
+  return kind;
+}
+
+// A declaration may name its table and schema.
+TableOptions declared_options(const Preset& preset, const TableName& table) {
+  TableOptions options = preset.declared.value_or(TableOptions());
+  const std::string schema = sql_identifier(table.schema);
+  for (std::string* text : {&options.requeue, &options.fail, &options.fail_when, &options.then}) {
+    replace_in_template(*text, "@table@", schema + "." + sql_identifier(table.name));
+    replace_in_template(*text, "@schema@", schema);
+  }
+  return options;
+}
+
+void require_outcome(const TableOptions& options, const AttachRequest& request) {
+  if (options.requeue.empty() && options.fail.empty()) {
+    throw OptionError("--requeue", "it is required, unless --fail is given");
+  }
+  if (options.fail.empty() && !options.fail_when.empty()) {
+    throw OptionError("--fail-when", "it needs --fail");
+  }
+  if (options.fail.empty() && request.on_death == "fail") {
+    throw OptionError("--on-death", "fail needs --fail");
+  }
+  if (request.trust_pooler.value_or(false)) {
+    throw OptionError("--trust-pooler", "for this table, pass it to ql3 run instead");
+  }
+}
+
+}  // namespace
+
+TableOptions merged_options(TableOptions options, const TableRequest& request) {
+  options.running = request.running.value_or(options.running);
+  options.requeue = request.requeue.value_or(options.requeue);
+  options.fail = request.fail.value_or(options.fail);
+  options.fail_when = request.fail_when.value_or(options.fail_when);
+  options.then = request.then.value_or(options.then);
+  options.type = request.type.value_or(options.type);
+  options.ignore_columns = request.ignore_columns.value_or(options.ignore_columns);
+  options.inserter_runs = request.inserter_runs.value_or(options.inserter_runs);
+  return options;
+}
+
+Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& request,
+                      std::string_view command) {
+  Connection connection(database);
+  const std::vector<Queue> attached = attached_tables(connection);
+  const TableName table = requested_table(connection, request, attached);
+  const Preset named = request.preset.empty() ? Preset() : load_preset(request.preset);
+  const std::string default_kind = request.preset.empty() ? kind_from_name(table.name) : named.kind;
+
+  Queue queue =
+      installation_for(table, request.kind.empty() ? default_kind : request.kind, attached)
+          .value_or(Queue());
+  const bool is_new = queue.installed_revision == 0;
+  std::string preset = is_new ? custom_table_preset : queue.preset.name;
+  JobTable description = queue.settings.table.value_or(JobTable());
+  if (!request.preset.empty() && preset != named.name) {
+    preset = named.name;
+    description.options = declared_options(named, table);
+  }
+  if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
+  queue.preset = preset_for_table(preset, queue.settings.kind, table.name);
+  if (is_new) queue.settings.max_deaths = queue.preset.default_max_deaths;
+  queue.schema = table.schema;
+  queue.owner = table.owner;
+  queue.table_oid = table.oid;
+  queue.has_columns = true;
+
+  description.options = merged_options(description.options, request.table);
+  if (description.options.running.empty()) {
+    throw OptionError("--running", fmt::format("it is required. Check and edit this guess: {}",
+                                               guess_command(database, table, command)));
+  }
+  require_outcome(description.options, request);
+  describe_table(connection, table, description);
+  queue.settings.table = std::move(description);
+  return queue;
+}
+
+}  // namespace ql3::cli::presets
