@@ -494,6 +494,8 @@ BEGIN
   IF stop IS NOT NULL OR must_fail THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
+  RAISE INFO 'job %: %', judged_id, CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END
+    USING ERRCODE = 'QL001';
   RETURN true;
 END $$;
 

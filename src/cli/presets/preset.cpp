@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
@@ -13,16 +12,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/presets/preset_files.hpp"
 #include "client/input/names.hpp"
 
 namespace ql3::cli::presets {
 
 namespace {
-
-std::filesystem::path preset_folder() {
-  return std::filesystem::read_symlink("/proc/self/exe").parent_path().parent_path() /
-         "share/ql3/queues";
-}
 
 // The value of a line "-- KEY: value".
 std::optional<std::string> directive(const std::string& line, std::string_view key) {
@@ -32,9 +27,7 @@ std::optional<std::string> directive(const std::string& line, std::string_view k
 }
 
 std::string read_template(const std::string& name) {
-  const std::filesystem::path path = preset_folder() / (name + ".sql");
-  std::ifstream file(path);
-  if (!file) throw std::invalid_argument(fmt::format("cannot read {}", path.string()));
+  std::istringstream file(read_preset_file(name + ".sql"));
   std::string text;
   for (std::string line; std::getline(file, line);) {
     if (const auto included = directive(line, "Include")) {
@@ -188,9 +181,8 @@ std::string common_template(const std::string& name) { return read_template("com
 
 std::vector<std::string> preset_names() {
   std::vector<std::string> names;
-  std::error_code ignored;
-  for (const auto& file : std::filesystem::directory_iterator(preset_folder(), ignored)) {
-    if (file.path().extension() == ".sql") names.push_back(file.path().stem());
+  for (const std::filesystem::path file : preset_files()) {
+    if (!file.has_parent_path() && file.extension() == ".sql") names.push_back(file.stem());
   }
   std::sort(names.begin(), names.end());
   return names;
@@ -202,7 +194,7 @@ Preset load_preset(const std::string& name) {
   if (!match) {
     throw std::invalid_argument(
         names.empty()
-            ? fmt::format("no presets are installed in {}", preset_folder().string())
+            ? "no presets are installed in ../share/ql3/queues, relative to this program"
             : fmt::format("there is no preset \"{}\"; there are {}", name, fmt::join(names, ", ")));
   }
   Preset preset;

@@ -10,6 +10,7 @@
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
 #include "pg/source/transition.hpp"
+#include "pg/source/table_source.hpp"
 
 namespace ql3::pg {
 
@@ -129,7 +130,7 @@ bool report_source(readiness& to, const source& each) {
   }
   resolved_source now{};
   if (resolve(each, now)) return false;  // gone since it was read
-  if (each.kind != dispatch_kind && !sorts_running_jobs(each.name) &&
+  if (each.kind != dispatch_kind && !sorts_running_jobs(each.name) && !is_table_source(each) &&
       trace_column(now.relation, "lost_at").access != column_access::indexed) {
     to.bad(which,
            (detail << "slow: lost_at is not the first column of any index, so every claim reads the whole relation")

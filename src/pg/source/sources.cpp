@@ -2,6 +2,7 @@
 
 #include "pg/server/compat.hpp"
 #include "pg/server/statement.hpp"
+#include "pg/source/table_source.hpp"
 
 #include <algorithm>
 
@@ -40,8 +41,10 @@ message_text<384> names_of(const per_source<source>& some) {
 // A preset's view reports other damage itself.
 blindness unresolved(const source& from, const char* code, std::string_view problem) {
   std::optional<std::string_view> const preset = preset_of(from);
-  if (!preset) return blind(code, problem);
   message_text<512> text;
+  if (is_table_source(from))
+    return blind(code, (text << problem << "; repair it with: ql3 attach --table, and its options").view());
+  if (!preset) return blind(code, problem);
   text << problem << "; repair it with: ql3 attach --preset ";
   for (const char& each : *preset) text << (each == '_' ? "-" : std::string_view(&each, 1));
   return blind(code, (text << " --kind " << from.kind).view());
