@@ -265,10 +265,8 @@ class SourceSetup {
         "--requeue; for a view, pass --kind, --view and --transition.";
     const std::vector<std::string> guesses =
         presets::guess_commands(connection_to(request_.database), "watch");
-    if (!guesses.empty()) {
-      hint = fmt::format("These look like job tables. Check and edit a guess before you run it: {}",
-                         fmt::join(guesses, " ; "));
-    }
+    for (const std::string& guess : guesses) log::warn("possible job table: {}", guess);
+    if (!guesses.empty()) hint = "Check one of the guesses above, edit it, and run it.";
     throw StoreError(
         "55000",
         {request_.kinds.empty()
