@@ -42,7 +42,7 @@ for at, name, values in chosen:
 print(f"""  {'|'.join('*:' + name for name in with_value)}) return ;;
   esac
   [ -n "$words" ] || case $command in
-  '') words='{' '.join(commands)} {words_of(everywhere)}' ;;""")
+  '') words='{' '.join(commands)} help {words_of(everywhere)}' ;;""")
 for name, of in own.items():
     print(f"  {name}) words='{words_of(of, everywhere)}' ;;")
 print("""  esac

@@ -20,6 +20,8 @@
 #include "cli/log.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/choice.hpp"
+#include "cli/options/detach_consent.hpp"
+#include "cli/options/help.hpp"
 #include "cli/options/usage_error.hpp"
 #include "cli/output.hpp"
 #include "cli/watch/route_command.hpp"
@@ -55,11 +57,14 @@ int refuse(const std::string& why) {
 std::optional<int> read_command_line(int argc, char** argv, std::string& level, Run& run) {
   CLI::App program(
       "Requeue jobs whose worker has died, and run commands at most once.\n"
-      "Run 'ql3 SUBCOMMAND --help' for options and examples.\n"
+      "To begin, set QL3_DSN, run 'ql3 watch', and start each worker with "
+      "'ql3 run --no-freeze -- COMMAND'.\n"
+      "Run 'ql3 help SUBCOMMAND' for options and examples.\n"
       "Exit codes: 0 success; 1 work remains or a check failed; 2 usage error; 3 database not "
       "ready; "
       "4 database unreachable. Commands that run a program have additional codes.",
       "ql3");
+  use_readable_help(program);
   program.require_subcommand(1);
   program.set_version_flag("--version", "ql3 " QL3_VERSION);
   program.add_option("--log-level", level, "minimum severity of messages on standard error")
@@ -67,8 +72,17 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
       ->capture_default_str();
   DatabaseUse database = named_database_only;
   Command::add_all(program, run, database);
+  const std::vector<std::string> words(argv, argv + argc);
+  if (words.size() < 2) {
+    std::cerr << program.help();
+    return usage;
+  }
   try {
-    reject_split_dsn(std::vector<std::string>(argv, argv + argc));
+    if (words[1] == "help") {
+      print_help_for(program, {words.begin() + 2, words.end()});
+      return done;
+    }
+    reject_split_dsn(words);
     program.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return program.exit(error);
@@ -77,6 +91,9 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   log::set_least(level);
   apply_database_url_fallback(*program.get_subcommands().front(), database.url);
   run = watch::route_command(*program.get_subcommands().front(), database, run);
+  if (database.under_watch == UnderWatch::unregister) {
+    run = ask_before_detach(*program.get_subcommands().front(), run);
+  }
   return std::nullopt;
 }
 

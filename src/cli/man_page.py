@@ -12,7 +12,8 @@ ABOUT = """
 The first SIGTERM or SIGINT releases the claims of unchecked jobs and lets a running probe finish within
 --grace; the second stops it at once. SIGHUP does nothing.
 .SH ENVIRONMENT
-QL3_DSN is the default for --dsn. Recovery commands fall back to DATABASE_URL; commands that send or change
+QL3_DSN is the default for --dsn, and QL3_PROBE for --probe of supervise.
+Recovery commands fall back to DATABASE_URL; commands that send or change
 dispatches never do. libpq's variables and service files supply omitted parameters. Probes receive PATH, HOME, USER, LOGNAME,
 LANG, LC_*, TZ, TMPDIR and all variables that begin with QL3_PROBE_. Under systemd (Type=notify) NOTIFY_SOCKET and
 WATCHDOG_USEC are supported.

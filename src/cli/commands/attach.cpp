@@ -132,7 +132,7 @@ CLI::Option* add_lock_wait(CLI::App& app, Milliseconds& into) {
 
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   app.add_option("--preset", into.preset,
-                 fmt::format("attach a supported queue, after showing the SQL: {}",
+                 fmt::format("attach a supported queue, after showing a summary: {}",
                              fmt::join(presets::preset_names(), ", ")))
       ->type_name("NAME");
   add_queue_schema(app, into.schema);
@@ -227,7 +227,7 @@ const Command attach_command(Group::first_day, "attach",
                              {DatabaseUrl::fallback_for_jobs, UnderWatch::direct}, declare_attach);
 
 const Command detach_command(
-    Group::targets, "detach", "detach the source of a kind",
+    Group::first_day, "detach", "stop recovering a kind, and remove its preset's objects",
     {DatabaseUrl::fallback_for_jobs, UnderWatch::unregister}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();
@@ -235,6 +235,7 @@ const Command detach_command(
       add_lock_wait(app, options->request.lock_wait);
       app.footer("Example:\n  ql3 detach river");
       add_dry_run(app, options->request.dry_run);
+      app.add_flag("--yes")->description("do not ask for confirmation; a script is never asked");
       add_database_options(app, options->database);
       return [options] { return detach(*options); };
     });

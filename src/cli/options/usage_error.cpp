@@ -24,13 +24,6 @@ std::string spelling_suggestion(std::string_view word, std::span<const std::stri
   return similar ? fmt::format(" Did you mean {}?", *similar) : "";
 }
 
-std::string describe_unknown_command(const CLI::App& program, const std::string& word) {
-  if (!resembles_command_or_option(word)) return "The first argument must be a command.";
-  std::vector<std::string> names;
-  for (const CLI::App* command : program.get_subcommands({})) names.push_back(command->get_name());
-  return fmt::format("There is no command \"{}\".{}", word, spelling_suggestion(word, names));
-}
-
 // Names an option, but never a value: a stray word may be a password.
 std::string describe_extra_argument(const CLI::App& command, const std::string& word) {
   const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
@@ -49,6 +42,13 @@ std::string describe_extra_argument(const CLI::App& command, const std::string& 
 }
 
 }  // namespace
+
+std::string describe_unknown_command(const CLI::App& program, const std::string& word) {
+  if (!resembles_command_or_option(word)) return "The first argument must be a command.";
+  std::vector<std::string> names;
+  for (const CLI::App* command : program.get_subcommands({})) names.push_back(command->get_name());
+  return fmt::format("There is no command \"{}\".{}", word, spelling_suggestion(word, names));
+}
 
 void reject_split_dsn(std::span<const std::string> arguments) {
   bool follows_dsn = false;

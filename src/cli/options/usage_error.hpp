@@ -14,4 +14,6 @@ void reject_split_dsn(std::span<const std::string> arguments);
 
 std::string describe_usage_error(const CLI::App& program, const CLI::ParseError& error);
 
+std::string describe_unknown_command(const CLI::App& program, const std::string& word);
+
 }  // namespace ql3::cli

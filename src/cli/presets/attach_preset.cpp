@@ -187,7 +187,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
 }
 
 void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
-                   const Consent& consent) {
+                   const Consent& consent, InstallSummary* summary) {
   const Preset preset = request.preset.empty() ? Preset() : load_preset(request.preset);
   const bool is_table = request.preset.empty() || preset.declared;
   if (!is_table && request.table != TableRequest()) {
@@ -208,10 +208,20 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
       request.install_only || (queue.installed_revision != 0 && !has_extension(connection));
   const RunAs run_as = install_only ? RunAs::session : RunAs::extension;
   const std::string table_summary = try_table(database, queue, run_as, consent);
-  if (!consent.yes) print_attach_script(connection, queue, run_as);
-  if (!consent.yes && !consent.dry_run) fmt::print("\n{}", table_summary);
-  if (consent.dry_run) fmt::print(stderr, "{}", table_summary);
-  if (consent.dry_run || !agreed(consent, "run this SQL")) return;
+  // A table's notes state a limitation that the user must know before agreeing.
+  const std::string notes = is_table ? table_summary + application_notes(queue) : "";
+  if (summary != nullptr) return summary->add_queue(queue, notes);
+  if (consent.dry_run) {
+    print_attach_script(connection, queue, run_as);
+    fmt::print(stderr, "{}", table_summary);
+    return;
+  }
+  if (!consent.yes) {
+    InstallSummary own;
+    own.add_queue(queue, notes);
+    own.print(connection);
+  }
+  if (!agreed(consent, "make these changes")) return;
 
   install(connection_to(database), queue, run_as, request.lock_wait);
   try {

@@ -7,6 +7,7 @@
 
 #include "cli/command.hpp"
 #include "cli/presets/install.hpp"
+#include "cli/presets/install_summary.hpp"
 #include "cli/readiness.hpp"
 
 namespace ql3::cli::presets {
@@ -49,8 +50,9 @@ struct DetachRequest {
   Milliseconds lock_wait = default_lock_wait;
 };
 
+// With `summary`, it only adds the queue to that.
 void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
-                   const Consent& consent);
+                   const Consent& consent, InstallSummary* summary = nullptr);
 
 // Whether `request` would change a setting of the installed queue.
 bool changes_settings(const AttachRequest& request, const Queue& installed);

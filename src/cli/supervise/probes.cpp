@@ -33,7 +33,11 @@ class ProbeChooser {
   }
 
   ProbeChoice choose() && {
-    for (const std::string& text : options_.probes) add(text);
+    for (const std::string& text : options_.probes) add_for_kinds(text);
+    if (auto every_preset = built_in_.extract("")) {
+      if (!built_in_.empty() || !choice_.custom.kinds().empty()) reject_missing_kind();
+      choice_.automatic = assemble(every_preset.mapped());
+    }
     // The registry checks the names and the number of kinds, and that none has two probes.
     ProbeRegistry all = choice_.custom;
     for (const auto& [kind, parts] : built_in_) {
@@ -56,14 +60,28 @@ class ProbeChooser {
     std::vector<kube::Scope> scopes;
   };
 
-  void add(const std::string& text) {
+  [[noreturn]] static void reject_missing_kind() {
+    throw std::invalid_argument(
+        fmt::format("--probe must be one of {}; this probe needs KIND= or --kind", probe_forms()));
+  }
+
+  void add_for_kinds(const std::string& text) {
     const std::size_t equals = text.find('=');
-    std::string kind = input::lower_case(text.substr(0, equals));
-    std::replace(kind.begin(), kind.end(), '-', '_');  // a preset's name
-    if (equals == std::string::npos || kind.find_first_of(":/@") != std::string::npos) {
-      throw std::invalid_argument("--probe must be one of " + probe_forms());
+    if (equals != 0 && equals < text.find_first_of(":/@")) {
+      std::string kind = input::lower_case(text.substr(0, equals));
+      std::replace(kind.begin(), kind.end(), '-', '_');  // a preset's name
+      add(kind, text.substr(equals + 1));
+    } else if (!options_.kinds.empty()) {
+      for (const std::string& kind : options_.kinds) add(kind, text);
+    } else if (text.starts_with("process:") || text.starts_with("kubernetes:")) {
+      add("", text);
+    } else {
+      reject_missing_kind();
     }
-    const std::string address = text.substr(equals + 1);
+  }
+
+  // An empty `kind` stands for every preset.
+  void add(const std::string& kind, const std::string& address) {
     const std::string rest = address.substr(address.find(':') + 1);
     if (address.starts_with("exec:")) {
       choice_.custom.add(kind, std::make_shared<ExecProbe>(rest), choice_.timeout);
@@ -93,7 +111,8 @@ class ProbeChooser {
     std::shared_ptr<EvidenceSource>& probe = process_probes_[mode];
     if (!probe) probe = make_process_probe(!mode.empty());
     if (std::exchange(built_in_[kind].process, probe)) {
-      throw std::invalid_argument(fmt::format("kind {} already has a probe", kind));
+      throw std::invalid_argument(kind.empty() ? "the process probe is given twice"
+                                               : fmt::format("kind {} already has a probe", kind));
     }
   }
 
@@ -144,7 +163,9 @@ ProbeChoice choose_probes(const SuperviseOptions& options) {
 
 void add_probe_options(CLI::App& app, SuperviseOptions& options) {
   app.add_option("--probe", options.probes,
-                 probe_forms() + ". May be repeated. Default: the built-in probes that apply here")
+                 probe_forms() +
+                     ". May be repeated. Without \"KIND=\", it applies to each --kind, or else to "
+                     "every preset. Default: the built-in probes that apply here")
       ->allow_extra_args(false);
   app.add_option("--probe-ca", options.probe_ca,
                  "CA certificates (PEM file) for https and kubernetes probes, instead of the "

@@ -21,7 +21,8 @@ std::string probe_forms();
 struct ProbeChoice {
   ProbeRegistry custom;
   std::map<std::string, std::shared_ptr<WorkerProbe>> built_in;  // by kind
-  // The built-in probes that apply where the supervisor runs. Set only without --probe.
+  // For every preset: the built-in probes that --probe gives without a kind, or else, without
+  // --probe, those that apply where the supervisor runs.
   std::shared_ptr<WorkerProbe> automatic;
   Milliseconds timeout{};
 };

@@ -29,9 +29,9 @@ class SourceSetup {
 
   std::vector<SourceName> run() {
     check_options();
-    if (!request_.consent.yes && perform({true, false}) &&
-        !agreed(request_.consent, "run this SQL")) {
-      return {};
+    if (!request_.consent.yes && perform({true, false})) {
+      if (!request_.consent.dry_run) summary_.print(queue_);
+      if (!agreed(request_.consent, "make these changes")) return {};
     }
     if (!request_.consent.dry_run) perform({false, true});
     std::vector<SourceName> sources = registered();
@@ -107,7 +107,12 @@ class SourceSetup {
     }
   }
 
-  // Prints or runs the missing steps. Returns whether there were any.
+  // Whether a step is only added to the summary that precedes the question.
+  bool summarizes(const Consent& consent) const {
+    return consent.dry_run && !request_.consent.dry_run;
+  }
+
+  // Prints, summarizes or runs the missing steps. Returns whether there were any.
   bool perform(const Consent& consent) {
     bool any = false;
     if (!request_.queue.table.name.empty()) {
@@ -159,7 +164,8 @@ class SourceSetup {
     request.schema = queue.schema;
     request.install_only = bridged_;
     request.allow_published = request_.allow_published;
-    presets::attach_preset(request_.database, request, consent);
+    presets::attach_preset(request_.database, request, consent,
+                           summarizes(consent) ? &summary_ : nullptr);
   }
 
   // Why attaching a supervised queue again would help, or "".
@@ -247,7 +253,13 @@ class SourceSetup {
                   "SELECT ql3.ql3_attach_source('{}', {}, {});\n", source.kind,
                   presets::sql_literal(source.view),
                   presets::sql_literal(source.transition + "(text,text,timestamptz,text,jsonb)"));
-    if (consent.dry_run) {
+    if (summarizes(consent)) {
+      const std::string step = bridged_ ? "registers it in small tables named ql3_watch_*"
+                                        : "registers it with the extension";
+      if (!summary_.add_detail(source.kind, step)) {
+        summary_.add({source.kind, source.kind + ", in the view " + source.view, {step}});
+      }
+    } else if (consent.dry_run) {
       fmt::print("\n{}", script);
     } else {
       queue_.run(script, act_limit);
@@ -279,6 +291,7 @@ class SourceSetup {
   const SetupRequest& request_;
   const bool bridged_;
   Connection queue_;
+  presets::InstallSummary summary_;
 };
 
 }  // namespace
