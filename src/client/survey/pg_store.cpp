@@ -1,25 +1,9 @@
 #include "client/survey/pg_store.hpp"
 
-#include <fmt/format.h>
-
 #include "client/database/claimed_rows.hpp"
-#include "client/database/values.hpp"
+#include "client/survey/rows.hpp"
 
 namespace ql3 {
-
-namespace {
-
-std::string select_start_time(std::string_view column) {
-  return fmt::format(
-      R"(pg_catalog.to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'))", column);
-}
-
-// A form that the server reads back exactly, infinite times included, whatever DateStyle is.
-std::string select_exact_time(std::string_view column) {
-  return fmt::format("pg_catalog.to_jsonb({}) OPERATOR(pg_catalog.#>>) '{{}}'", column);
-}
-
-}  // namespace
 
 const char* worker_state_name(WorkerState state) {
   switch (state) {
@@ -71,40 +55,17 @@ DatabaseTime measure_database_time(const std::function<Result(const char*)>& que
 }
 
 SurveyBatch PgSurveyStore::read_workers(const std::string& kind, const SurveyPosition& from) {
-  const Result rows =
-      query(fmt::format("SELECT worker, jobs, {}, {}, {}, next_id"
-                        " FROM ql3.ql3_survey($1::text, $2::timestamptz, $3::text)",
-                        select_start_time("first_started_at"), select_start_time("last_started_at"),
-                        select_exact_time("next_lost_at")),
-            {kind, from.lost_at, from.id});
-  SurveyBatch batch;
-  for (int row = 0; row < rows.rows(); ++row) {
-    batch.workers.emplace_back(
-        rows.text(row, 0),
-        Workload{rows.integer(row, 1), rows.optional_text(row, 2), rows.optional_text(row, 3)});
-    if (!rows.is_null(row, 5)) {
-      batch.next = SurveyPosition{rows.optional_text(row, 4), rows.optional_text(row, 5)};
-    }
-  }
-  return batch;
+  return read_surveyed_workers(
+      query(select_surveyed_workers("ql3.ql3_survey($1::text, $2::timestamptz, $3::text)"),
+            {kind, from.lost_at, from.id}));
 }
 
 JobsByWorker PgSurveyStore::read_jobs(const std::string& kind, const SurveyPosition& from,
                                       std::span<const std::string> workers) {
-  static constexpr Word<Claimable> known[] = {
-      {"now", Claimable::now}, {"early", Claimable::early}, {"no", Claimable::no}};
-  const Result rows =
-      query(fmt::format("SELECT worker, id, {}, {}, claim FROM ql3.ql3_survey_jobs("
-                        "$1::text, $2::timestamptz, $3::text, workers => $4::text[])",
-                        select_exact_time("lost_at"), select_start_time("started_at")),
-            {kind, from.lost_at, from.id, array_parameter(workers)});
-  JobsByWorker jobs;
-  for (int row = 0; row < rows.rows(); ++row) {
-    jobs[std::string(rows.text(row, 0))].push_back(
-        {std::string(rows.text(row, 1)), std::string(rows.text(row, 2)), rows.optional_text(row, 3),
-         meaning_of(rows.text(row, 4), known)});
-  }
-  return jobs;
+  return read_surveyed_jobs(query(
+      select_surveyed_jobs(
+          "ql3.ql3_survey_jobs($1::text, $2::timestamptz, $3::text, workers => $4::text[])"),
+      {kind, from.lost_at, from.id, array_parameter(workers)}));
 }
 
 std::vector<ClaimedTarget> PgSurveyStore::claim_jobs(const ClaimRequest& request,
@@ -150,27 +111,14 @@ bool PgSurveyStore::report(const std::string& owner, const std::string& kind,
 
 SightingsByName PgSurveyStore::read_sightings(const std::string& kind,
                                               std::span<const std::string> names) {
-  const Result rows =
+  return read_sighting_rows(
       query("SELECT name, place, facts FROM ql3.ql3_sightings($1::text, $2::text[])",
-            {kind, array_parameter(names)});
-  SightingsByName found;
-  for (int row = 0; row < rows.rows(); ++row) {
-    found[std::string(rows.text(row, 0))].push_back(
-        {std::string(rows.text(row, 1)), std::string(rows.text(row, 2))});
-  }
-  return found;
+            {kind, array_parameter(names)}));
 }
 
 void PgSurveyStore::record_sightings(const std::string& kind, const SightingsByName& sightings,
                                      std::span<const std::string> used_names) {
-  std::vector<std::string> names, places, facts;
-  for (const auto& [name, all] : sightings) {
-    for (const Sighting& sighting : all) {
-      names.push_back(name);
-      places.push_back(sighting.place);
-      facts.push_back(sighting.facts);
-    }
-  }
+  const auto [names, places, facts] = SightingColumns(sightings);
   query("SELECT ql3.ql3_record_sightings($1::text, $2::text[], $3::text[], $4::text[], $5::text[])",
         {kind, array_parameter(names), array_parameter(places), array_parameter(facts),
          array_parameter(used_names)});

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <span>
@@ -107,6 +108,9 @@ class SurveyStore {
                                          std::span<const std::string> names) = 0;
   virtual void record_sightings(const std::string& kind, const SightingsByName& sightings,
                                 std::span<const std::string> used_names) = 0;
+
+  // Precedes claim_jobs(), on its thread, with the jobs that the claims after it will name.
+  virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {}
 
   // Subscribes to `exit_channel` where that is possible. Repeating the call costs nothing.
   virtual void listen_for_exits() {}

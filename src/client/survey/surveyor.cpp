@@ -319,6 +319,7 @@ std::vector<ClaimedTarget> Surveyor::claim(const ClaimRequest& request, const Cl
   if (last_token_ != token) {
     last_jobs_ = take_candidates(request);
     last_token_ = token;
+    for (const Watched& kind : kinds_) store_.expect_claims(kind.name, kind.candidates.urgent);
   }
   claimed_ = false;
   std::vector<ClaimedTarget> claimed = store_.claim_jobs(request, last_jobs_, token, limit);

@@ -1,6 +1,6 @@
 #include "pg/source/survey.hpp"
 
-#include "core/worker_columns.hpp"
+#include "core/survey_query.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/source/plans.hpp"
 
@@ -8,75 +8,28 @@ namespace ql3::pg {
 
 namespace {
 
-Oid optional_column_type(Oid relation, const char* column) {
+column_sort sort_of_column(Oid relation, const char* column) {
   AttrNumber const number = get_attnum(relation, column);
-  return number > 0 ? get_atttype(relation, number) : InvalidOid;
-}
-
-// An expression for the column that can be grouped by its exact value, whatever its type and collation.
-const char* groupable(const char* column, Oid type) {
-  if (type == TEXTOID || type == VARCHAROID) return psprintf("s.%s COLLATE pg_catalog.\"C\"", column);
-  if (type == INT2OID || type == INT4OID || type == INT8OID || type == UUIDOID) return psprintf("s.%s", column);
-  return psprintf("pg_catalog.to_jsonb(s.%s)", column);
+  if (number <= 0) return column_sort::absent;
+  Oid const type = get_atttype(relation, number);
+  if (type == TEXTOID || type == VARCHAROID) return column_sort::text;
+  if (type == INT2OID || type == INT4OID || type == INT8OID || type == UUIDOID) return column_sort::exact;
+  return type == TIMESTAMPTZOID ? column_sort::time : column_sort::other;
 }
 
 }  // namespace
 
 survey_text survey_text_of(const source_plans& plans, const source& from, const char* condition, const char* columns) {
-  bool const has_name = OidIsValid(optional_column_type(plans.relation, "worker_name"));
-  const char* started = "NULL::pg_catalog.timestamptz";
-  const char* selected = columns;
-  const char* pairs = "";
-  const char* group_by = "";
-  for (const char* const column : identity_columns) {
-    Oid const type = optional_column_type(plans.relation, column);
-    if (!OidIsValid(type)) continue;
-    // A start time of another type cannot be aggregated, so it stays part of the identity.
-    if (strcmp(column, "started_at") == 0 && type == TIMESTAMPTZOID) {
-      started = "s.started_at";
-      continue;
-    }
-    const char* value = groupable(column, type);
-    // Presets derive host and pid from the name. Probes parse the name themselves, so this saves that work.
-    if (has_name && (strcmp(column, "host") == 0 || strcmp(column, "pid") == 0))
-      value = psprintf("CASE WHEN s.worker_name IS NULL THEN %s END", value);
-    const char* const comma = *pairs == '\0' ? "" : ", ";
-    selected = psprintf("%s, %s AS %s", selected, value, column);
-    pairs = psprintf("%s%s'%s', b.%s", pairs, comma, column, column);
-    group_by = psprintf("%s%sb.%s", group_by, comma, column);
-  }
-  const char* const json =
-      psprintf("pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(%s))::pg_catalog.text", pairs);
-  return {psprintf("SELECT s.id, s.lost_at, %s AS started%s FROM %s AS s WHERE s.id IS NOT NULL AND %s"
-                   " ORDER BY s.lost_at, s.id LIMIT $3",
-                   started, selected, quote_qualified_identifier(from.schema.data(), from.name.data()), condition),
-          psprintf("CASE WHEN pg_catalog.octet_length(%s) <= %d THEN %s ELSE '{}' END", json, worker_key_max, json),
-          *group_by == '\0' ? "()" : group_by};
+  identity_sorts sorts{};
+  for (std::size_t at = 0; at < sorts.size(); ++at) sorts[at] = sort_of_column(plans.relation, identity_columns[at]);
+  worker_grouping const grouping = group_by_worker(sorts);
+  return {psprintf("SELECT %s%s FROM %s AS s WHERE s.id IS NOT NULL AND %s ORDER BY s.lost_at, s.id LIMIT $3",
+                   grouping.columns.c_str(), columns, quote_qualified_identifier(from.schema.data(), from.name.data()),
+                   condition),
+          pstrdup(grouping.key.c_str()), pstrdup(grouping.group_by.c_str())};
 }
 
 namespace {
-
-const char* workers_query(const survey_text& text) {
-  return psprintf(
-      "SELECT %s, pg_catalog.count(*), pg_catalog.min(b.started), pg_catalog.max(b.started),"
-      "       pg_catalog.max(b.lost_at) FILTER (WHERE b.nth = $3),"
-      "       pg_catalog.max(b.id::pg_catalog.text) FILTER (WHERE b.nth = $3)"
-      "  FROM (SELECT o.*, pg_catalog.row_number() OVER (ROWS UNBOUNDED PRECEDING) AS nth FROM (%s) AS o) AS b"
-      " GROUP BY %s HAVING pg_catalog.count(*) > 0",
-      text.key, text.batch, text.group_by);
-}
-
-// Grouping comes first, and OFFSET 0 keeps it there, so that the key is built once per worker and not once per job.
-const char* jobs_query(const survey_text& text) {
-  return psprintf(
-      "SELECT g.worker, j.id::pg_catalog.text, j.lost_at, j.started"
-      "  FROM (SELECT %s AS worker, pg_catalog.array_agg(b.id) AS ids, pg_catalog.array_agg(b.lost_at) AS lost_ats,"
-      "               pg_catalog.array_agg(b.started) AS starts FROM (%s) AS b GROUP BY %s OFFSET 0) AS g"
-      " CROSS JOIN ROWS FROM (pg_catalog.unnest(g.ids), pg_catalog.unnest(g.lost_ats), pg_catalog.unnest(g.starts))"
-      "       AS j (id, lost_at, started)"
-      " WHERE ($4 IS NULL OR g.worker = ANY ($4)) AND pg_catalog.octet_length(j.id::pg_catalog.text) BETWEEN 1 AND %d",
-      text.key, text.batch, text.group_by, static_cast<int>(id_max));
-}
 
 enum class survey_of { workers, jobs };
 
@@ -95,7 +48,9 @@ rows run_survey(source_plans& plans, const source& from, survey_of what, const s
     Oid types[] = {TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTARRAYOID};
     survey_text const text =
         survey_text_of(plans, from, batch.after ? after_place(plans) : "s.lost_at IS NOT NULL", "");
-    plan = prepare_on_source(what == survey_of::workers ? workers_query(text) : jobs_query(text), 4, types);
+    around_batch const query = what == survey_of::workers ? workers_of_batch(text.key, text.group_by, "$3")
+                                                          : jobs_of_batch(text.key, text.group_by, "$4");
+    plan = prepare_on_source(psprintf("%s%s%s", query.before.c_str(), text.batch, query.after.c_str()), 4, types);
   });
   params given;
   if (batch.after) given.time(batch.after->lost_at).text(batch.after->id);

@@ -97,8 +97,10 @@ SELECT e.event_id, e.at, e.actor, e.role_set, e.action, e.kind, e.id, e.reason, 
   LEFT JOIN @home@.ql3_watch_events AS p ON p.event_id = e.event_id - 1;
 
 -- Appends to both logs. An event that is sent again after a lost reply is stored once.
+-- A plan from the time when the logs were empty would read them whole in every call.
 CREATE OR REPLACE FUNCTION @home@.ql3_watch_log(job_kind text, requeues jsonb[], events jsonb)
-RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '2s' AS $$
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '2s'
+SET enable_seqscan = off AS $$
 DECLARE
   event @home@.ql3_watch_events;
 BEGIN

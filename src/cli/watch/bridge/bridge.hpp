@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "cli/watch/bridge/findings.hpp"
+#include "cli/watch/bridge/read_ahead.hpp"
+#include "cli/watch/bridge/side_reads.hpp"
 #include "cli/watch/bridge/source.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/survey/pg_store.hpp"
@@ -43,6 +45,9 @@ class Bridge final : public SurveyStore, public ClaimStore {
     return queue_.await_notification(until, std::move(stop));
   }
 
+  void expect_claims(const std::string& kind, const std::deque<SurveyedJob>& jobs) override {
+    read_ahead_[kind].expect(jobs);
+  }
   std::vector<ClaimedTarget> claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
                                         const ClaimToken& token, Clock::Length limit) override;
   std::vector<ClaimedTarget> claim(const ClaimRequest& request, const ClaimToken& token,
@@ -87,6 +92,8 @@ class Bridge final : public SurveyStore, public ClaimStore {
   Remote queue_;
   std::optional<Remote> heartbeats_;
   std::atomic<bool> heartbeats_locked_out_ = false;
+  std::map<std::string, ReadAhead> read_ahead_;  // by kind
+  SideReads side_reads_;
   PgSurveyStore surveys_;
   PgClaimStore claims_;
   Connection control_;

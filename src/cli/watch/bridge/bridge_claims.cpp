@@ -1,8 +1,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "cli/log.hpp"
 #include "cli/watch/bridge/bridge.hpp"
 #include "cli/watch/bridge/outbox.hpp"
@@ -35,13 +33,11 @@ Result Bridge::read(const Source& source, Findings::Read what, const std::string
 
 // A failure leaves `rows.json` empty, so it confirms no claim and does not affect other kinds.
 void Bridge::refresh(const Source& source, FreshRows& rows) {
-  const std::string jobs = source.jobs_where(
-      fmt::format("s.id = ANY ({}::{}[]) AND (s.lost_at = ANY ({}::timestamptz[]))",
-                  array_literal(rows.ids), source.types.at("id"), array_literal(rows.lost_ats)));
   try {
-    const Result fresh = read(source, Findings::Read::claimed_jobs,
-                              fmt::format("SELECT json_agg(job) FROM ({}) AS job", jobs));
-    const Parameter parameters[] = {source.kind, fresh.optional_text(0, 0),
+    const std::string fresh = read_ahead_[source.kind].read(
+        source, rows.ids, rows.lost_ats,
+        [&](const std::string& query) { return read(source, Findings::Read::claimed_jobs, query); });
+    const Parameter parameters[] = {source.kind, fresh,
                                     array_parameter(rows.ids)};
     control_.query(R"(
         SELECT ql3_watch.store($1, $2, ARRAY(
@@ -84,7 +80,7 @@ std::map<std::string, std::string> Bridge::confirm(const Source& source, const F
   return columns;
 }
 
-// The mirror only selects the jobs. A probe always gets a row that was read during this call.
+// The mirror only selects the jobs. A probe gets a row that was read for this claim.
 std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const NamedJobs& jobs,
                                               const ClaimToken& token, Clock::Length limit) {
   for (const auto& [kind, source] : sources_) {
@@ -132,8 +128,13 @@ std::vector<Concluded> Bridge::conclude_page(const Holder& holder,
       positions.push_back(at);
     }
     if (ids.empty()) continue;
+    const Source& from = source;
+    const auto call = [&](const std::string& query) {
+      return read_ahead_[from.kind].has_backlog() ? side_reads_.call(queue_, from, query)
+                                                  : queue_.call(from, query).optional_text(0, 0);
+    };
     const auto outcomes = send_verdicts(
-        control_, queue_, source, take_verdicts(control_, source, array_parameter(ids), watcher_));
+        control_, call, source, take_verdicts(control_, source, array_parameter(ids), watcher_));
     for (const std::size_t at : positions) {
       const auto outcome = outcomes.find(conclusions[at].held.id);
       results[at] = outcome == outcomes.end() ? Concluded::stale : outcome->second;

@@ -1,21 +1,16 @@
-// These statements follow those in src/pg/survey/.
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/bridge.hpp"
+#include "client/survey/rows.hpp"
 
 namespace ql3::cli::watch {
 
-namespace {
-
-constexpr const char* remote_time_format = R"('YYYY-MM-DD"T"HH24:MI:SS.US"Z"')";
-
-}  // namespace
-
 // A survey of any kind may begin with this read.
 DatabaseTime Bridge::read_clock() {
+  if (const std::optional<DatabaseTime> time = side_reads_.take_time()) return *time;
   try {
     const DatabaseTime time =
         measure_database_time([this](const char* statement) { return queue_.call({}, statement); });
@@ -32,53 +27,32 @@ DatabaseTime Bridge::read_clock() {
 SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& from) {
   const Source& source = sources_.at(kind);
   findings_.note_survey(kind);
-  const std::string workers = source.by_worker(fmt::format(
-      "count(*), to_char(min(started), {0}), to_char(max(started), {0})", remote_time_format));
-  const Result rows =
+  return read_surveyed_workers(
       read(source, Findings::Read::workers,
-           fmt::format("{} WITH {} SELECT *, {} FROM ({}) AS workers", Source::batch_settings(from),
-                       source.batch_tables(from), Source::next_position, workers));
-  SurveyBatch batch;
-  for (int row = 0; row < rows.rows(); ++row) {
-    batch.workers.emplace_back(
-        rows.text(row, 0),
-        Workload{rows.integer(row, 1), rows.optional_text(row, 2), rows.optional_text(row, 3)});
-    if (!rows.is_null(row, 5)) {
-      batch.next = SurveyPosition{rows.optional_text(row, 4), rows.optional_text(row, 5)};
-    }
-  }
-  return batch;
+           Source::batch_settings(from) +
+               select_surveyed_workers("(" + source.workers_query(from) + ") AS workers")));
 }
 
 JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& from,
                                std::span<const std::string> workers) {
   const Source& source = sources_.at(kind);
-  const Result rows = read(
-      source, Findings::Read::jobs,
-      fmt::format(
-          R"({} WITH {}, held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
-         SELECT worker, id::text, to_jsonb(lost_at) #>> '{{}}', to_char(started, {}),
-                '' IN (TABLE held) OR id::text IN (TABLE held)
-           FROM ({}) AS workers, unnest(ids, lost_ats, starts) AS job (id, lost_at, started)
-          WHERE worker = ANY ({}::text[]) ORDER BY job.lost_at, job.id)",
-          Source::batch_settings(from), source.batch_tables(from), source.schema, kind,
-          remote_time_format,
-          source.by_worker(
-              "array_agg(id) AS ids, array_agg(lost_at) AS lost_ats, array_agg(started) AS starts"),
-          array_literal(workers)));
+  const std::string with_holds = fmt::format(
+      R"((WITH held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
+          SELECT *, CASE WHEN '' IN (TABLE held) OR id IN (TABLE held) THEN 'no' ELSE 'now' END AS claim
+            FROM ({}) AS listed) AS job ORDER BY job.lost_at)",
+      source.schema, kind, source.jobs_query(from, workers));
+  JobsByWorker jobs = read_surveyed_jobs(read(
+      source, Findings::Read::jobs, Source::batch_settings(from) + select_surveyed_jobs(with_holds)));
   // Only a mirrored job can be claimed already, or be waiting for a retry.
   std::map<std::pair<std::string, std::string>, Claimable> hints;
   for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
     for (const SurveyedJob& job : mirrored.second) hints[{job.id, job.lost_at}] = job.claimable;
   }
-  JobsByWorker jobs;
-  for (int row = 0; row < rows.rows(); ++row) {
-    SurveyedJob job{std::string(rows.text(row, 1)), std::string(rows.text(row, 2)),
-                    rows.optional_text(row, 3), Claimable::now};
-    const auto hint = hints.find({job.id, job.lost_at});
-    if (hint != hints.end()) job.claimable = hint->second;
-    if (rows.boolean(row, 4)) job.claimable = Claimable::no;
-    jobs[std::string(rows.text(row, 0))].push_back(std::move(job));
+  for (auto& [worker, listed] : jobs) {
+    for (SurveyedJob& job : listed) {
+      const auto hint = hints.find({job.id, job.lost_at});
+      if (hint != hints.end() && job.claimable != Claimable::no) job.claimable = hint->second;
+    }
   }
   return jobs;
 }
@@ -91,29 +65,17 @@ bool Bridge::report(const std::string& owner, const std::string& kind,
 
 SightingsByName Bridge::read_sightings(const std::string& kind,
                                        std::span<const std::string> names) {
-  const Result rows = queue_.call(
-      sources_.at(kind),
-      fmt::format("SELECT name, place, facts FROM {}.ql3_watch_sightings"
-                  " WHERE kind = '{}' AND name = ANY ({}::text[]) ORDER BY name, seen_at, place",
-                  sources_.at(kind).schema, kind, array_literal(names)));
-  SightingsByName found;
-  for (int row = 0; row < rows.rows(); ++row) {
-    found[std::string(rows.text(row, 0))].push_back(
-        {std::string(rows.text(row, 1)), std::string(rows.text(row, 2))});
-  }
+  const Source& source = sources_.at(kind);
+  if (auto early = side_reads_.take_sightings(kind, names)) return std::move(*early);
+  SightingsByName found = read_sighting_rows(queue_.call(source, source.sightings_query(names)));
+  side_reads_.note_names(kind, names);
   return found;
 }
 
 void Bridge::record_sightings(const std::string& kind, const SightingsByName& sightings,
                               std::span<const std::string> used_names) {
-  std::vector<std::string> names, places, facts;
-  for (const auto& [name, all] : sightings) {
-    for (const Sighting& sighting : all) {
-      names.push_back(name);
-      places.push_back(sighting.place);
-      facts.push_back(sighting.facts);
-    }
-  }
+  const auto [names, places, facts] = SightingColumns(sightings);
+  side_reads_.forget();
   queue_.call(sources_.at(kind),
               fmt::format(R"(
       SET LOCAL lock_timeout = '2s';

@@ -10,14 +10,12 @@ namespace ql3::cli::watch {
 
 namespace {
 
-Parameter apply_in_queue(Remote& queue, const Source& source, const std::string& verdicts) {
+Parameter apply_in_queue(const QueueCall& queue, const Source& source, const std::string& verdicts) {
   try {
-    return queue
-        .call(source, fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
+    return queue(fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
                                   " FROM {}.ql3_watch_apply('{}'::text, {}::jsonb, {}::text)",
                                   source.schema, source.kind, presets::sql_literal(verdicts),
-                                  presets::sql_literal(source.transition)))
-        .optional_text(0, 0);
+                                  presets::sql_literal(source.transition)));
   } catch (const StoreError& error) {
     log::warn("{}: verdicts were not confirmed, so their jobs will be checked again: {}",
               source.kind, failure_reason(error));
@@ -40,7 +38,7 @@ void discard_verdicts(Connection& control, const Source& source, const Parameter
   control.query("SELECT ql3_watch.finish($1, $2, NULL)", parameters, control_call_limit);
 }
 
-std::map<std::string, Concluded> send_verdicts(Connection& control, Remote& queue,
+std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueCall& queue,
                                                const Source& source, const Parameter& verdicts) {
   if (!verdicts) return {};
   const Parameter parameters[] = {source.kind, verdicts, apply_in_queue(queue, source, *verdicts)};

@@ -2,6 +2,7 @@
 // which changes a job only if it is still the attempt that was checked.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -19,8 +20,11 @@ Parameter take_verdicts(Connection& control, const Source& source, const Paramet
 // For verdicts that were taken and cannot be sent. Their jobs are checked again.
 void discard_verdicts(Connection& control, const Source& source, const Parameter& verdicts);
 
+// Runs a query in the queue's database, and returns its only value. Throws StoreError.
+using QueueCall = std::function<Parameter(const std::string& query)>;
+
 // Returns the outcome by job id. Throws only for errors of the control database.
-std::map<std::string, Concluded> send_verdicts(Connection& control, Remote& queue,
+std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueCall& queue,
                                                const Source& source, const Parameter& verdicts);
 
 }  // namespace ql3::cli::watch

@@ -3,12 +3,11 @@
 #include <stdexcept>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "cli/control/privileges.hpp"
 #include "cli/presets/quoting.hpp"
 #include "core/limits.hpp"
-#include "core/worker_columns.hpp"
+#include "core/survey_query.hpp"
 
 namespace ql3::cli::watch {
 
@@ -31,31 +30,27 @@ std::string select_batch(const Source& source, const std::string& columns,
                      source.view, condition, Source::batch_size);
 }
 
-// A start time of another type cannot be aggregated, so it stays part of the identity.
-std::vector<std::string> key_columns_of(const Source& source) {
-  std::vector<std::string> found;
-  for (const std::string column : identity_columns) {
-    if (source.has(column) && (column != "started_at" || !source.has_start_time)) {
-      found.push_back(column);
-    }
+column_sort sort_of_column(const Source& source, const std::string& column) {
+  if (!source.has(column)) return column_sort::absent;
+  const std::string& type = source.types.at(column);
+  if (type == "text" || type == "character varying") return column_sort::text;
+  if (type == "smallint" || type == "integer" || type == "bigint" || type == "uuid") {
+    return column_sort::exact;
   }
-  return found;
+  return type == "timestamp with time zone" ? column_sort::time : column_sort::other;
 }
 
-// The column in a form that groups by its exact value, whatever its type and collation.
-std::string groupable_column(const Source& source, const std::string& column) {
-  const std::string& type = source.types.at(column);
-  std::string value = "s." + column;
-  if (type == "text" || type == "character varying") {
-    value += " COLLATE \"C\"";
-  } else if (type != "smallint" && type != "integer" && type != "bigint" && type != "uuid") {
-    value = "to_jsonb(" + value + ")";
+worker_grouping grouping_of(const Source& source) {
+  identity_sorts sorts{};
+  for (std::size_t at = 0; at < sorts.size(); ++at) {
+    sorts[at] = sort_of_column(source, identity_columns[at]);
   }
-  // Presets derive host and pid from the name, and probes parse the name themselves.
-  if (source.has("worker_name") && (column == "host" || column == "pid")) {
-    return fmt::format("CASE WHEN s.worker_name IS NULL THEN {} END", value);
-  }
-  return value;
+  return group_by_worker(sorts);
+}
+
+std::string on_batch(const around_batch& query, const Source& source, const SurveyPosition& from) {
+  return query.before.c_str() + select_batch(source, grouping_of(source).columns.c_str(), from) +
+         query.after.c_str();
 }
 
 // Citus renames the keys of to_jsonb(s.*) to f1, f2 and so on. A function takes 100 arguments.
@@ -81,29 +76,40 @@ std::string Source::batch_settings(const SurveyPosition& from) {
   return from.id ? "SET LOCAL enable_sort = off;" : "";
 }
 
+std::string Source::workers_query(const SurveyPosition& from) const {
+  const worker_grouping grouping = grouping_of(*this);
+  return on_batch(workers_of_batch(grouping.key, grouping.group_by, std::to_string(batch_size)),
+                  *this, from);
+}
+
+std::string Source::jobs_query(const SurveyPosition& from,
+                               std::span<const std::string> workers) const {
+  const worker_grouping grouping = grouping_of(*this);
+  return fmt::format(
+      "WITH wanted (workers) AS (SELECT {}::text[]) {}", array_literal(workers),
+      on_batch(jobs_of_batch(grouping.key, grouping.group_by, "(TABLE wanted)::text[]"), *this, from));
+}
+
+std::string Source::sightings_query(std::span<const std::string> names) const {
+  return fmt::format(
+      "SELECT name, place, facts FROM {}.ql3_watch_sightings"
+      " WHERE kind = '{}' AND name = ANY ({}::text[]) ORDER BY name, seen_at, place",
+      schema, kind, array_literal(names));
+}
+
 std::string Source::batch_tables(const SurveyPosition& from) const {
-  std::string selected = fmt::format("s.id, s.lost_at, {} AS started",
-                                     has_start_time ? "s.started_at" : "NULL::timestamptz");
-  for (const std::string& column : key_columns_of(*this)) {
-    selected += fmt::format(", {} AS {}", groupable_column(*this, column), column);
-  }
   return fmt::format(
       "batch AS MATERIALIZED ({}), batch_end AS MATERIALIZED ("
       "SELECT to_jsonb(lost_at) #>> '{{}}' AS lost_at, id::text FROM batch OFFSET {})",
-      select_batch(*this, selected, from), batch_size - 1);
+      select_batch(*this, grouping_of(*this).columns.c_str(), from), batch_size - 1);
 }
 
 std::string Source::by_worker(const std::string& aggregates) const {
-  std::vector<std::string> pairs, groups = key_columns_of(*this);
-  for (const std::string& column : groups) pairs.push_back(fmt::format("'{0}', {0}", column));
-  if (groups.empty()) groups.emplace_back("()");
-  const std::string key =
-      fmt::format("jsonb_strip_nulls(jsonb_build_object({}))::text", fmt::join(pairs, ", "));
+  const worker_grouping grouping = grouping_of(*this);
   // OFFSET 0 keeps conditions on the key from being evaluated for each job.
   return fmt::format(
-      "SELECT CASE WHEN octet_length({0}) <= {1} THEN {0} ELSE '{{}}' END AS worker, {2}"
-      " FROM batch GROUP BY {3} HAVING count(*) > 0 OFFSET 0",
-      key, worker_key_max, aggregates, fmt::join(groups, ", "));
+      "SELECT {} AS worker, {} FROM batch AS b GROUP BY {} HAVING count(*) > 0 OFFSET 0",
+      grouping.key.view(), aggregates, grouping.group_by.view());
 }
 
 std::string Source::jobs_where(const std::string& condition,

@@ -12,7 +12,6 @@
 
 namespace ql3::cli::watch {
 
-// Its queries follow those in src/pg/source/survey.cpp.
 struct Source : SourceName {
   // The jobs that one statement reads, in the order of lost_at and id.
   static constexpr int batch_size = 20'000;
@@ -30,6 +29,11 @@ struct Source : SourceName {
 
   // Statements that must precede a query on the batch.
   static std::string batch_settings(const SurveyPosition& from);
+  // These return what ql3_survey and ql3_survey_jobs would, except for the column claim.
+  std::string workers_query(const SurveyPosition& from) const;
+  std::string jobs_query(const SurveyPosition& from, std::span<const std::string> workers) const;
+  // The same for ql3_sightings.
+  std::string sightings_query(std::span<const std::string> names) const;
   // The WITH queries that by_worker() and next_position read.
   std::string batch_tables(const SurveyPosition& from) const;
   // A query with a row per worker of the batch: its key `worker`, exactly as ql3_survey builds it,

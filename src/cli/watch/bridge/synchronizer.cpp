@@ -121,7 +121,10 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
     discard_verdicts(control_, source, verdicts);
     throw;
   }
-  send_verdicts(control_, queue_, source, verdicts);
+  const auto call = [&](const std::string& query) {
+    return queue_.call(source, query).optional_text(0, 0);
+  };
+  send_verdicts(control_, call, source, verdicts);
   if (is_requested) {
     kind.sharing.exchange(std::string(requests.text(0, 1)));
   } else {
