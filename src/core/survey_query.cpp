@@ -57,14 +57,14 @@ worker_grouping group_by_worker(const identity_sorts& sorts) noexcept {
 around_batch workers_of_batch(std::string_view key, std::string_view group_by,
                               std::string_view size) noexcept {
   around_batch query;
-  query.before << "SELECT " << key << " AS worker, pg_catalog.count(*) AS jobs,"
-               << " pg_catalog.min(b.started) AS first_started_at,"
-               << " pg_catalog.max(b.started) AS last_started_at,"
-               << " pg_catalog.max(b.lost_at) FILTER (WHERE b.nth = " << size << ") AS next_lost_at,"
-               << " pg_catalog.max(b.id::pg_catalog.text) FILTER (WHERE b.nth = " << size
-               << ") AS next_id"
-               << " FROM (SELECT o.*, pg_catalog.row_number() OVER (ROWS UNBOUNDED PRECEDING) AS nth"
-               << " FROM (";
+  query.before
+      << "SELECT " << key << " AS worker, pg_catalog.count(*) AS jobs,"
+      << " pg_catalog.min(b.started) AS first_started_at,"
+      << " pg_catalog.max(b.started) AS last_started_at,"
+      << " pg_catalog.max(b.lost_at) FILTER (WHERE b.nth = " << size << ") AS next_lost_at,"
+      << " pg_catalog.max(b.id::pg_catalog.text) FILTER (WHERE b.nth = " << size << ") AS next_id"
+      << " FROM (SELECT o.*, pg_catalog.row_number() OVER (ROWS UNBOUNDED PRECEDING) AS nth"
+      << " FROM (";
   query.after << ") AS o) AS b GROUP BY " << group_by << " HAVING pg_catalog.count(*) > 0";
   return query;
 }

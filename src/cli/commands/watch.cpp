@@ -7,7 +7,6 @@
 #include <stdexcept>
 
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include "cli/database_name.hpp"
 #include "cli/exit_code.hpp"
@@ -18,6 +17,7 @@
 #include "cli/supervise/supervise.hpp"
 #include "cli/watch/bridge/bridge.hpp"
 #include "cli/watch/bridge/mirror_schema.hpp"
+#include "cli/watch/lockout.hpp"
 #include "cli/watch/server/private_server.hpp"
 #include "cli/watch/setup.hpp"
 #include "cli/watch/bridge/synchronizer.hpp"
@@ -25,6 +25,7 @@
 #include "cli/control/script.hpp"
 #include "cli/watch/upgrade.hpp"
 #include "client/base/retry.hpp"
+#include "client/database/login_observer.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli::watch {
@@ -70,12 +71,6 @@ std::string watcher_name(const SuperviseOptions& options) {
   return options.owner->substr(0, owner_max - suffix.size()) + suffix;
 }
 
-// The platform that rotated the secret starts the next watcher with the new one.
-[[noreturn]] void exit_for_new_secret() {
-  log::error("the queue's database keeps rejecting the login; restart with the current password");
-  _exit(unreachable);
-}
-
 void log_watched(const ConnectionOptions& queue, const std::vector<std::string>& kinds) {
   Connection connection(queue);
   log::info("watching {} in {}", fmt::join(kinds, ", "), describe_database(connection));
@@ -105,7 +100,6 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   Synchronizer synchronizer(queue, control, sources, self, findings);
   synchronizer.start([&] {
     if (server) server->maintain();
-    if (synchronizer.is_locked_out() || bridge.is_locked_out()) exit_for_new_secret();
   });
   supervising.dsns = {options.control};
   return supervise(supervising,
@@ -194,6 +188,7 @@ int watch_queues(WatchOptions options) {
     throw std::invalid_argument(fmt::format("found no queue of kind {}", kind));
   }
   supervising.probes = probes_for_kinds(supervising.probes, kinds);
+  exit_when_locked_out();
   if (bridged) {
     supervising.kinds = kinds;
     return supervise_through_bridge(options, sources);

@@ -121,13 +121,12 @@ void add_unmirrored_jobs(Connection& connection, Overview& overview) {
                       counted(row.number(3), "job")));
     }
     if (row[4] == "true" && counts.jobs["unchecked"] > 0) {
-      overview.problems.push_back(
-          {Problem::Scope::system,
-           row[0],
-           "unreadable",
-           "Cannot see the probe's results for " + row[0],
-           "a custom probe reports only to its watcher; run this command on that host",
-           {{}, "status", {}}});
+      overview.problems.push_back({Problem::Scope::system,
+                                   row[0],
+                                   "unreadable",
+                                   "Cannot see the probe's results for " + row[0],
+                                   "no watcher has published a result of its custom probe yet",
+                                   {{}, "status", {}}});
     }
   }
 }

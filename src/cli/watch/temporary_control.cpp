@@ -70,8 +70,9 @@ TemporaryControl::TemporaryControl(const ConnectionOptions& queue,
   server_.open(kinds);
   const ConnectionOptions control = connection_to({address().dsn()});
   install_mirrors(control, sources, true);
-  synchronizer_.emplace(queue, control, sources,
-                        Participant{.name = default_owner(), .has_cache = true}, findings_);
+  synchronizer_.emplace(
+      queue, control, sources,
+      Participant{.name = default_owner(), .has_cache = true, .supervises = false}, findings_);
   synchronizer_->start([this] { server_.maintain(); });
 }
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "client/database/login_observer.hpp"
 #include "client/database/server_certificate.hpp"
 #include "client/input/url_parameters.hpp"
 #include "client/store_error.hpp"
@@ -147,8 +148,10 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
         certificate_has_expired(names, values)) {
       throw StoreError(StoreCode::unreachable, expired);
     }
+    report_login(options.dsn, is_login_rejection(why_unreachable(message)));
     throw why_unreachable(message);
   }
+  report_login(options.dsn, false);
   PQsetnonblocking(link.get(), 1);
   PQsetNoticeReceiver(
       link.get(),

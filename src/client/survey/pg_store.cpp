@@ -62,10 +62,10 @@ SurveyBatch PgSurveyStore::read_workers(const std::string& kind, const SurveyPos
 
 JobsByWorker PgSurveyStore::read_jobs(const std::string& kind, const SurveyPosition& from,
                                       std::span<const std::string> workers) {
-  return read_surveyed_jobs(query(
-      select_surveyed_jobs(
-          "ql3.ql3_survey_jobs($1::text, $2::timestamptz, $3::text, workers => $4::text[])"),
-      {kind, from.lost_at, from.id, array_parameter(workers)}));
+  return read_surveyed_jobs(
+      query(select_surveyed_jobs(
+                "ql3.ql3_survey_jobs($1::text, $2::timestamptz, $3::text, workers => $4::text[])"),
+            {kind, from.lost_at, from.id, array_parameter(workers)}));
 }
 
 std::vector<ClaimedTarget> PgSurveyStore::claim_jobs(const ClaimRequest& request,

@@ -110,7 +110,8 @@ class SurveyStore {
                                 std::span<const std::string> used_names) = 0;
 
   // Precedes claim_jobs(), on its thread, with the jobs that the claims after it will name.
-  virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {}
+  virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {
+  }
 
   // Subscribes to `exit_channel` where that is possible. Repeating the call costs nothing.
   virtual void listen_for_exits() {}

@@ -43,7 +43,7 @@ CREATE UNLOGGED TABLE IF NOT EXISTS @home@.ql3_watch_reports (
   checked_at timestamptz,
   expires_at timestamptz,
   version    bigint NOT NULL,
-  results    jsonb,  -- NULL with a custom probe
+  results    jsonb,  -- an array of workers, or an object with the jobs of a custom probe
   PRIMARY KEY (kind, watcher)
 );
 

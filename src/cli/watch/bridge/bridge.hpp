@@ -2,7 +2,6 @@
 // bridge_survey.cpp reads workers, sightings and presence; bridge_claims.cpp claims and concludes.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
@@ -24,8 +23,6 @@ class Bridge final : public SurveyStore, public ClaimStore {
  public:
   Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
          const std::vector<Source>& sources, std::string watcher, Findings& findings);
-
-  bool is_locked_out() const { return queue_.is_locked_out() || heartbeats_locked_out_; }
 
   // A Presence::Exchange: watchers with separate control databases meet in the queue's database.
   std::vector<std::string> heartbeat(const std::string& owner, const Presence::Duty& duty);
@@ -63,9 +60,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
     return claims_.renew_page(holder, held, lease, limit);
   }
   std::vector<Settled> settle_page(const Holder& holder, std::span<const Settlement> settlements,
-                                   Clock::Length limit) override {
-    return claims_.settle_page(holder, settlements, limit);
-  }
+                                   Clock::Length limit) override;
   std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,
                                    Clock::Length limit) override {
     return claims_.give_back(holder, held, limit);
@@ -91,9 +86,9 @@ class Bridge final : public SurveyStore, public ClaimStore {
   const ConnectionOptions queue_options_;
   Remote queue_;
   std::optional<Remote> heartbeats_;
-  std::atomic<bool> heartbeats_locked_out_ = false;
   std::map<std::string, ReadAhead> read_ahead_;  // by kind
   SideReads side_reads_;
+  std::vector<ClaimedTarget> last_claim_;
   PgSurveyStore surveys_;
   PgClaimStore claims_;
   Connection control_;

@@ -35,10 +35,10 @@ Result Bridge::read(const Source& source, Findings::Read what, const std::string
 void Bridge::refresh(const Source& source, FreshRows& rows) {
   try {
     const std::string fresh = read_ahead_[source.kind].read(
-        source, rows.ids, rows.lost_ats,
-        [&](const std::string& query) { return read(source, Findings::Read::claimed_jobs, query); });
-    const Parameter parameters[] = {source.kind, fresh,
-                                    array_parameter(rows.ids)};
+        source, rows.ids, rows.lost_ats, [&](const std::string& query) {
+          return read(source, Findings::Read::claimed_jobs, query);
+        });
+    const Parameter parameters[] = {source.kind, fresh, array_parameter(rows.ids)};
     control_.query(R"(
         SELECT ql3_watch.store($1, $2, ARRAY(
           SELECT hash FROM ql3_watch.jobs WHERE kind = $1 AND id = ANY (ARRAY(
@@ -112,7 +112,23 @@ std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const
     }
   }
   if (!outdated.empty()) claims_.give_back({request.owner, token}, outdated, limit);
+  last_claim_ = confirmed;
   return confirmed;
+}
+
+std::vector<Settled> Bridge::settle_page(const Holder& holder,
+                                         std::span<const Settlement> settlements,
+                                         Clock::Length limit) {
+  std::vector<Settled> results = claims_.settle_page(holder, settlements, limit);
+  for (std::size_t at = 0; at < settlements.size(); ++at) {
+    const Held& held = settlements[at].held;
+    const auto claim = std::ranges::find_if(last_claim_, [&](const ClaimedTarget& each) {
+      return each.target.id == held.id && each.target.kind == held.kind;
+    });
+    if (claim == last_claim_.end() || results.at(at) != Settled::settled) continue;
+    findings_.note_job_check(*claim, settlements[at]);
+  }
+  return results;
 }
 
 std::vector<Concluded> Bridge::conclude_page(const Holder& holder,

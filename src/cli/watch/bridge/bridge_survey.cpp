@@ -41,8 +41,9 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
           SELECT *, CASE WHEN '' IN (TABLE held) OR id IN (TABLE held) THEN 'no' ELSE 'now' END AS claim
             FROM ({}) AS listed) AS job ORDER BY job.lost_at)",
       source.schema, kind, source.jobs_query(from, workers));
-  JobsByWorker jobs = read_surveyed_jobs(read(
-      source, Findings::Read::jobs, Source::batch_settings(from) + select_surveyed_jobs(with_holds)));
+  JobsByWorker jobs =
+      read_surveyed_jobs(read(source, Findings::Read::jobs,
+                              Source::batch_settings(from) + select_surveyed_jobs(with_holds)));
   // Only a mirrored job can be claimed already, or be waiting for a retry.
   std::map<std::pair<std::string, std::string>, Claimable> hints;
   for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
@@ -96,7 +97,6 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
 
 std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
   if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
-  heartbeats_locked_out_ = heartbeats_->is_locked_out();
   // A frozen watcher sends no heartbeat, but keeps its session, which is named after it.
   const Result rows = heartbeats_->call(
       sources_.at(duty.kind),

@@ -30,6 +30,15 @@ void Findings::note_results(const std::string& kind, const WorkerResults& result
   summary.failures.erase(Read::jobs);  // the survey has ended, perhaps without that read
 }
 
+void Findings::note_job_check(const ClaimedTarget& claim, const Settlement& settlement) {
+  const std::lock_guard lock(mutex_);
+  Summary& summary = summaries_[claim.target.kind];
+  if (summary.is_surveyed) return;
+  summary.checked = BootClock::now();
+  ++summary.version;
+  job_checks_[claim.target.kind].note(claim, settlement, *summary.checked);
+}
+
 void Findings::note_failure(const std::string& kind, Read read, const std::string& reason) {
   const std::lock_guard lock(mutex_);
   summaries_[kind].failures[read] = reason;
@@ -45,9 +54,13 @@ Findings::Summary Findings::summary(const std::string& kind) {
   return summaries_[kind];
 }
 
-std::string Findings::results_json(const std::string& kind) {
+std::string Findings::results_json(const std::string& kind, Clock::Time checked) {
   const auto time = [](const StartTime& at) { return at ? nlohmann::json(*at) : nlohmann::json(); };
   const std::lock_guard lock(mutex_);
+  if (!summaries_[kind].is_surveyed) {
+    job_checks_[kind].prune(BootClock::now());
+    return job_checks_[kind].json(checked);
+  }
   nlohmann::json all = nlohmann::json::array();
   for (const auto& [worker, result] : results_[kind]) {
     all.push_back(nlohmann::json::array({worker, worker_state_name(result.state), result.reason,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/watch/bridge/job_checks.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {
@@ -30,17 +31,21 @@ class Findings {
   void note_survey(const std::string& kind);
   void note_results(const std::string& kind, const WorkerResults& results,
                     std::chrono::seconds valid_for);
+  // Ignored for a kind that is surveyed.
+  void note_job_check(const ClaimedTarget& claim, const Settlement& settlement);
   void note_failure(const std::string& kind, Read read, const std::string& reason);
   void note_success(const std::string& kind, Read read);
 
   Summary summary(const std::string& kind);
   // An array with an array for each worker, in the order of the arguments of ql3_report_workers.
-  std::string results_json(const std::string& kind);
+  // With a custom probe, see JobChecks::json(); `checked` is from the kind's summary.
+  std::string results_json(const std::string& kind, Clock::Time checked);
 
  private:
   std::mutex mutex_;
   std::map<std::string, Summary> summaries_;
   std::map<std::string, WorkerResults> results_;
+  std::map<std::string, JobChecks> job_checks_;
 };
 
 }  // namespace ql3::cli::watch

@@ -10,12 +10,14 @@ namespace ql3::cli::watch {
 
 namespace {
 
-Parameter apply_in_queue(const QueueCall& queue, const Source& source, const std::string& verdicts) {
+Parameter apply_in_queue(const QueueCall& queue, const Source& source,
+                         const std::string& verdicts) {
   try {
-    return queue(fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
-                                  " FROM {}.ql3_watch_apply('{}'::text, {}::jsonb, {}::text)",
-                                  source.schema, source.kind, presets::sql_literal(verdicts),
-                                  presets::sql_literal(source.transition)));
+    return queue(
+        fmt::format("SELECT jsonb_object_agg(job_id, ARRAY[result, error])"
+                    " FROM {}.ql3_watch_apply('{}'::text, {}::jsonb, {}::text)",
+                    source.schema, source.kind, presets::sql_literal(verdicts),
+                    presets::sql_literal(source.transition)));
   } catch (const StoreError& error) {
     log::warn("{}: verdicts were not confirmed, so their jobs will be checked again: {}",
               source.kind, failure_reason(error));

@@ -17,7 +17,8 @@ constexpr Clock::Length row_age_max = std::chrono::seconds(1);
 // A view that is slow to read must not reach the statement timeout because of reading ahead.
 constexpr Clock::Length quick_fetch = std::chrono::milliseconds(400);
 
-// An index on lost_at and id is searched for every pair from the two arrays, so they are kept short.
+// An index on lost_at and id is searched for every pair from the two arrays, so they are kept
+// short.
 std::string select_named_jobs(const Source& source, std::span<const std::string> ids,
                               std::span<const std::string> lost_ats) {
   std::string parts;

@@ -2,9 +2,7 @@
 // a queue whose database has no extension. See docs/managed.md.
 #pragma once
 
-#include <atomic>
 #include <mutex>
-#include <optional>
 #include <span>
 #include <string>
 
@@ -28,20 +26,10 @@ class Remote {
   void listen(const std::string& channel);
   bool await_notification(Clock::Time until, std::stop_token stop);
 
-  // Whether the server has rejected every login for so long that a rotation must be the cause.
-  bool is_locked_out() const { return locked_out_; }
-
  private:
-  void note_failure(const StoreError& error);
-
   std::mutex mutex_;
   Connection connection_;
-  std::optional<Clock::Time> rejected_since_;
-  std::atomic<bool> locked_out_ = false;
 };
-
-// Whether the server was reached, and rejected the role or its password.
-bool is_login_rejection(const StoreError& error);
 
 std::string array_literal(std::span<const std::string> elements);
 

@@ -46,8 +46,13 @@ Sharing::Sharing(Participant self, Source source, Findings& findings, Remote& qu
 // A watcher that cannot read the queue recovers nothing, so it must not count as running.
 std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
   if (!self_.publishes || !found.has_claimed) return {};
-  const bool sends_results =
-      found.is_surveyed && (!results_are_stored_ || found.version != published_.version);
+  const bool sends_results = (found.is_surveyed || found.checked) &&
+                             (!results_are_stored_ || found.version != published_.version);
+  std::string results = "NULL";
+  if (sends_results) {
+    results = presets::sql_literal(
+        findings_.results_json(source_.kind, found.checked.value_or(BootClock::now())));
+  }
   std::string age = "NULL::integer";
   if (found.checked) {
     age =
@@ -58,8 +63,7 @@ std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
       fmt::arg("kind", source_.kind), fmt::arg("watcher", presets::sql_literal(self_.name)),
       fmt::arg("stopped", stopped || !is_readable_), fmt::arg("age", age),
       fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
-      fmt::arg("results", sends_results ? presets::sql_literal(findings_.results_json(source_.kind))
-                                        : "NULL"));
+      fmt::arg("results", results));
 }
 
 void Sharing::exchange(const std::string& requested) {
@@ -89,6 +93,8 @@ void Sharing::exchange(const std::string& requested) {
     const Parameter requeues[] = {source_.kind, shared.optional_text(0, 1)};
     control_.query("SELECT ql3_cache.load_history($1, $2)", requeues, control_call_limit);
     loaded_entry_ = std::to_string(shared.integer(0, 2));
+    const Parameter checks[] = {source_.kind, self_.supervises ? "true" : "false"};
+    control_.query("SELECT ql3_cache.load_job_checks($1, $2)", checks, control_call_limit);
   } catch (const StoreError& error) {
     // The synchronizer reports an outage.
     log::write(error.retryable() ? log::Rank::debug : log::Rank::warn,
@@ -99,8 +105,10 @@ void Sharing::exchange(const std::string& requested) {
 
 void Sharing::exchange_if_due() {
   const Findings::Summary found = findings_.summary(source_.kind);
-  const bool has_news = found.checked != published_.checked ||
-                        found.has_claimed != published_.has_claimed ||
+  // A custom probe has new results all the time, and they are large.
+  const bool is_checked_again = found.is_surveyed ? found.checked != published_.checked
+                                                  : found.checked && !published_.checked;
+  const bool has_news = is_checked_again || found.has_claimed != published_.has_claimed ||
                         is_readable_ != was_readable_;
   const Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
   if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();

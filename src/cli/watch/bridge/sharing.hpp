@@ -14,6 +14,7 @@ struct Participant {
   std::string name;
   bool publishes = false;  // it supervises until it is stopped
   bool has_cache = false;  // its control database is a private server
+  bool supervises = true;
 };
 
 // One kind's share of that. Thread rule: one thread at a time.
@@ -28,7 +29,7 @@ class Sharing {
   void announce_stop();
   void set_readable(bool is_readable) { is_readable_ = is_readable; }
 
-  // Whether other watchers are running, and all of them use a custom probe.
+  // Whether other watchers are running, and none has published a result yet.
   bool is_checked_elsewhere() const { return is_checked_elsewhere_; }
 
  private:

@@ -87,7 +87,8 @@ std::string Source::jobs_query(const SurveyPosition& from,
   const worker_grouping grouping = grouping_of(*this);
   return fmt::format(
       "WITH wanted (workers) AS (SELECT {}::text[]) {}", array_literal(workers),
-      on_batch(jobs_of_batch(grouping.key, grouping.group_by, "(TABLE wanted)::text[]"), *this, from));
+      on_batch(jobs_of_batch(grouping.key, grouping.group_by, "(TABLE wanted)::text[]"), *this,
+               from));
 }
 
 std::string Source::sightings_query(std::span<const std::string> names) const {

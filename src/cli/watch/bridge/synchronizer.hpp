@@ -30,7 +30,6 @@ class Synchronizer {
   // Whether the last pull left out jobs.
   bool has_unmirrored_jobs() const;
   bool is_detached(const std::string& kind) const;
-  bool is_locked_out() const { return queue_.is_locked_out(); }
 
  private:
   struct Tracked {

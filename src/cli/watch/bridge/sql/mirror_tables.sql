@@ -52,7 +52,7 @@ DO $upgrade$ BEGIN
   CREATE TABLE ql3_watch.revision AS SELECT 2 AS revision;
 
   -- left_out counts the jobs that are neither healthy nor mirrored. checked_elsewhere is true if
-  -- only a custom probe of another watcher checks the jobs.
+  -- only other watchers check the jobs, and none has published a result.
   ALTER TABLE ql3_watch.pulls ADD left_out bigint, ADD checked_elsewhere boolean;
   -- Describes the jobs that are not mirrored: the oldest, and their number by worker.
   ALTER TABLE ql3_watch.pulls ADD healthy jsonb;

@@ -8,6 +8,9 @@ GRANT USAGE ON SCHEMA ql3_cache TO ql3_watch;
 CREATE UNLOGGED TABLE ql3_cache.results (
   kind text, watcher text, version bigint, results jsonb, PRIMARY KEY (kind, watcher));
 
+CREATE TYPE ql3_cache.job_check AS (id text COLLATE "C", run_id text COLLATE "C", status text,
+  lost_at timestamptz, note text, checked timestamptz, due timestamptz, is_alive boolean);
+
 -- Times arrive as ages, because the two servers have different clocks. A report has results only if
 -- they have changed. Returns the version of the stored results of each watcher.
 CREATE FUNCTION ql3_cache.load_reports(job_kind text, reports jsonb) RETURNS jsonb
@@ -36,7 +39,8 @@ BEGIN
               coalesce(array_agg(r ->> 0), '{}'), coalesce(array_agg(r ->> 1), '{}'),
               coalesce(array_agg(r ->> 2), '{}'), coalesce(array_agg((r ->> 3)::timestamptz), '{}'),
               coalesce(array_agg((r ->> 4)::timestamptz), '{}'))
-       FROM ql3_cache.results AS stored, jsonb_array_elements(stored.results) AS r
+       FROM ql3_cache.results AS stored,
+            jsonb_array_elements(CASE jsonb_typeof(results) WHEN 'array' THEN results END) AS r
       WHERE (stored.kind, stored.watcher) = (job_kind, report.watcher)
         AND (is_fresh OR NOT EXISTS (
           SELECT FROM ql3.worker_checks AS w
@@ -65,3 +69,49 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_s
                             = (e.id, job_kind, e.run_id, e.lost_at, 'concluded') OFFSET 0)
    ORDER BY e.entry
 $$;
+
+-- Shows the results of other watchers' custom probes. Call it after load_reports(). A server that
+-- supervises checks each job itself and keeps its schedule: there, a current "running" only covers
+-- the note of a probe that cannot see the job's worker, as on a host with its own process table.
+CREATE FUNCTION ql3_cache.load_job_checks(job_kind text, supervises boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  found_elsewhere ql3_cache.job_check[] := ARRAY(
+    SELECT DISTINCT ON (id) (id, r ->> 1, r ->> 2, (r ->> 3)::timestamptz,
+                             format('%s [checked by %s]', CASE r ->> 4 WHEN 'running' THEN 'running:'
+                                                          ELSE r ->> 4 END, owner),
+                             checked, due, is_alive)::ql3_cache.job_check
+      FROM ql3_cache.results AS stored
+      JOIN ql3.supervisor_presence AS p ON (p.kind, p.owner) = (job_kind, stored.watcher COLLATE "C"),
+           jsonb_array_elements(stored.results -> 'jobs') AS r,
+           LATERAL (SELECT r ->> 0, checked_at - (r ->> 5)::bigint * interval '1 ms',
+                           checked_at - (r ->> 6)::bigint * interval '1 ms') AS t (id, checked, due),
+           LATERAL (SELECT r ->> 4 LIKE 'running%' AND NOT stopped
+                           AND due > now() - interval '20 s') AS a (is_alive)
+     WHERE stored.kind = job_kind AND checked IS NOT NULL
+     ORDER BY id, (r ->> 3)::timestamptz DESC, is_alive DESC, checked DESC);
+BEGIN
+  IF NOT supervises THEN
+    INSERT INTO ql3.run_recovery_controls AS c (kind, id, state, run_id, status, lost_at, observed_at,
+                                                version, next_claim_at, due_at, failure_count, detail)
+    SELECT job_kind, id, 'retry', run_id, status, lost_at, checked, 0, due, due, 0, note
+      FROM unnest(found_elsewhere)
+        ON CONFLICT (kind, id) DO UPDATE
+       SET (state, run_id, status, lost_at, observed_at, next_claim_at, due_at, detail)
+         = ('retry', excluded.run_id, excluded.status, excluded.lost_at, excluded.observed_at,
+            excluded.next_claim_at, excluded.due_at, excluded.detail)
+     WHERE c.state = 'retry' OR c.state <> 'manual' AND excluded.observed_at > c.observed_at
+           AND (c.state = 'available' OR (c.run_id, c.lost_at) <> (excluded.run_id, excluded.lost_at));
+    RETURN;
+  END IF;
+  -- The history has the note that was covered.
+  UPDATE ql3.run_recovery_controls AS c
+     SET detail = (SELECT note FROM ql3.judgements AS j WHERE (j.kind, j.id) = (c.kind, c.id)
+                    ORDER BY judgement_id DESC LIMIT 1)
+   WHERE kind = job_kind AND state = 'retry' AND detail LIKE '% [checked by %]'
+     AND id NOT IN (SELECT id FROM unnest(found_elsewhere) WHERE is_alive);
+  UPDATE ql3.run_recovery_controls AS c SET detail = f.note
+    FROM unnest(found_elsewhere) AS f
+   WHERE (c.kind, c.id, c.run_id, c.lost_at) = (job_kind, f.id, f.run_id, f.lost_at)
+     AND f.is_alive AND c.state = 'retry' AND c.detail LIKE 'unknown%';
+END $$;
