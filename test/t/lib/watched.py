@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import re
 import socket
 import sys
 import traceback
@@ -92,7 +93,8 @@ class Watched:
 
     def watch(self, *words, probe=PROBE, **environment):
         process = self.start("watch", "--yes", "--probe", probe, *words, **environment)
-        until(lambda: "first check " in process.output() or process.poll() is not None, "the first pass")
+        # The benchmarks also start release 1.1.0, which prints its passes.
+        until(lambda: re.search("first check |pass 1:", process.output()) or process.poll() is not None, "the first pass")
         assert process.poll() is None, process.output()
         return process
 
