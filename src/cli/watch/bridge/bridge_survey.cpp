@@ -38,7 +38,9 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
   const Source& source = sources_.at(kind);
   const std::string with_holds = fmt::format(
       R"((WITH held AS (SELECT id FROM {}.ql3_watch_holds WHERE kind = '{}')
-          SELECT *, CASE WHEN '' IN (TABLE held) OR id IN (TABLE held) THEN 'no' ELSE 'now' END AS claim
+          SELECT *,
+                 CASE WHEN '' IN (TABLE held) OR id IN (TABLE held) THEN 'no'
+                      ELSE 'now' END AS claim
             FROM ({}) AS listed) AS job ORDER BY job.lost_at)",
       source.schema, kind, source.jobs_query(from, workers));
   JobsByWorker jobs =
