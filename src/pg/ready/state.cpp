@@ -130,7 +130,8 @@ bool report_source(readiness& to, const source& each) {
   }
   resolved_source now{};
   if (resolve(each, now)) return false;  // gone since it was read
-  if (each.kind != dispatch_kind && !sorts_running_jobs(each.name) && !is_table_source(each) &&
+  if (each.kind != dispatch_kind && !sorts_running_jobs(each.name) &&
+      (preset_of(each) || !is_named_after_kind(each.name, each.kind)) &&
       trace_column(now.relation, "lost_at").access != column_access::indexed) {
     to.bad(which,
            (detail << "slow: lost_at is not the first column of any index, so every claim reads the whole relation")

@@ -42,7 +42,7 @@ message_text<384> names_of(const per_source<source>& some) {
 blindness unresolved(const source& from, const char* code, std::string_view problem) {
   std::optional<std::string_view> const preset = preset_of(from);
   message_text<512> text;
-  if (is_table_source(from))
+  if (!preset && is_named_after_kind(from.name, from.kind))
     return blind(code, (text << problem << "; repair it with: ql3 attach --table, and its options").view());
   if (!preset) return blind(code, problem);
   text << problem << "; repair it with: ql3 attach --preset ";
