@@ -50,7 +50,7 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
   const std::vector<Row> rows = fetch(
       connection,
       fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force,"
-                  " pg_catalog.to_jsonb(lost_at) #>> '{{}}'"
+                  " pg_catalog.to_jsonb(lost_at) #>> '{{}}'::text[]"
                   " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
                   " $6::integer)",
                   age_of("checked_at"), age_of("lost_at")),

@@ -25,7 +25,7 @@ bool has_trusted_mirror(Connection& connection) {
 // A watcher of version 1.1.0 creates the view with only three columns, so the others are read
 // through to_jsonb().
 constexpr const char* healthy_jobs_of_kind =
-    " FROM (SELECT pg_catalog.to_jsonb(u) -> 'healthy' AS healthy"
+    " FROM (SELECT pg_catalog.to_jsonb(u) -> 'healthy'::text AS healthy"
     " FROM ql3_watch.unmirrored_jobs AS u WHERE kind = $1::text OFFSET 0) AS pull";
 
 std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::string& kind) {
@@ -33,7 +33,7 @@ std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::strin
   if (!has_trusted_mirror(connection)) return jobs;
   const std::string statement =
       "SELECT id, worker, details, " + age_of("lost_at") + healthy_jobs_of_kind +
-      ", pg_catalog.jsonb_to_recordset(healthy -> 'oldest')"
+      ", pg_catalog.jsonb_to_recordset(healthy -> 'oldest'::text)"
       " AS job (id text, worker text, details jsonb, lost_at timestamptz)";
   for (const Row& row : fetch(connection, statement, {kind})) {
     Job& job = jobs.emplace_back();
@@ -51,12 +51,12 @@ std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::strin
 
 std::vector<Row> read_unmirrored_jobs(Connection& connection) {
   if (!has_trusted_mirror(connection)) return {};
-  return fetch(
-      connection,
-      "SELECT kind, jobs, " + age_of("counted_at") +
-          ", later ->> 'left_out', later ->> 'checked_elsewhere',"
-          " later -> 'healthy' -> 'oldest' IS NOT NULL FROM ql3_watch.unmirrored_jobs AS u,"
-          " LATERAL (SELECT pg_catalog.to_jsonb(u) OFFSET 0) AS columns (later)");
+  return fetch(connection,
+               "SELECT kind, jobs, " + age_of("counted_at") +
+                   ", later ->> 'left_out'::text, later ->> 'checked_elsewhere'::text,"
+                   " later -> 'healthy'::text -> 'oldest'::text IS NOT NULL FROM "
+                   "ql3_watch.unmirrored_jobs AS u,"
+                   " LATERAL (SELECT pg_catalog.to_jsonb(u) OFFSET 0) AS columns (later)");
 }
 
 bool hides_ages(const Row& unmirrored) { return unmirrored.number(1) > 0 && !unmirrored.flag(5); }
@@ -78,14 +78,15 @@ std::vector<Job> read_oldest_jobs(Connection& connection, const std::string& kin
 
 std::vector<Row> read_unmirrored_workers(Connection& connection, const std::string& kind) {
   if (!has_trusted_mirror(connection)) return {};
-  return fetch(connection,
-               "SELECT w.worker, counted.value, w.reason, " + age_of("w.checked_at") +
-                   ", CASE WHEN w.fresh AND w.state = 'alive' THEN 'alive' ELSE 'unchecked' END" +
-                   healthy_jobs_of_kind +
-                   ", pg_catalog.jsonb_each_text(healthy -> 'workers') AS counted, ql3.workers AS w"
-                   " WHERE w.kind = $1::text"
-                   " AND pg_catalog.hashtextextended(w.worker, 0) = counted.key::bigint",
-               {kind});
+  return fetch(
+      connection,
+      "SELECT w.worker, counted.value, w.reason, " + age_of("w.checked_at") +
+          ", CASE WHEN w.fresh AND w.state = 'alive' THEN 'alive' ELSE 'unchecked' END" +
+          healthy_jobs_of_kind +
+          ", pg_catalog.jsonb_each_text(healthy -> 'workers'::text) AS counted, ql3.workers AS w"
+          " WHERE w.kind = $1::text"
+          " AND pg_catalog.hashtextextended(w.worker, 0) = counted.key::bigint",
+      {kind});
 }
 
 }  // namespace ql3::cli::oncall

@@ -18,7 +18,7 @@ constexpr const char* timeline_events = R"sql(
                WHEN result = 'failed' THEN 'Requeue failed'
                WHEN result = 'parked' OR disposition = 'manual' THEN 'Parked'
                ELSE 'Checked' END AS event,
-          coalesce(note, evidence ->> 'summary') AS note, evidence::text, times
+          coalesce(note, evidence ->> 'summary'::text) AS note, evidence::text, times
      FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT $3::integer)
   UNION ALL
   SELECT at, actor, 'Operator action: ' || action, reason, NULL, 1

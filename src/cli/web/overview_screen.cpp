@@ -46,7 +46,7 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
 // Only recent history is read, so the cost does not grow with it.
 ValueList latest_requeues(Connection& connection) {
   const std::string statement =
-      "SELECT kind, id, coalesce(evidence ->> 'summary', note, 'by ' || owner), " +
+      "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
       oncall::age_of("judged_at") +
       " FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent"
       " WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
