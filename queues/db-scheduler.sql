@@ -1,0 +1,23 @@
+-- Preset for db-scheduler (https://github.com/kagkarlsson/db-scheduler).
+--
+-- Requeue does what the default handler, ReviveDeadExecution, does. The table has no failed state.
+--
+-- Releases: db-scheduler 16
+-- Schema: public
+-- Table: scheduled_tasks
+-- Columns: scheduled_tasks task_name task_instance task_data execution_time picked picked_by
+-- Columns: scheduled_tasks last_success last_failure consecutive_failures:integer last_heartbeat
+-- Columns: scheduled_tasks version:integer
+-- Running: picked
+-- Requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = now(),
+-- Requeue: last_failure = now(), consecutive_failures = coalesce(consecutive_failures, 0) + 1,
+-- Requeue: version = version + 1
+-- Type: task_name
+
+-- Section: notes
+-- Worker identity: ql3 run --no-freeze --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
+-- JDBC takes the tag only from its URL, so name the variable that holds it.
+-- Timeout: db-scheduler still restarts a live execution that misses its heartbeats.
+-- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one
+-- with CancelDeadExecution, unless you exclude it:
+--   ql3 attach --preset db-scheduler --running "picked AND task_name <> 'NAME'"

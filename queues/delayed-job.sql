@@ -1,0 +1,24 @@
+-- Preset for delayed_job with Active Record (https://github.com/collectiveidea/delayed_job).
+--
+-- A death does not count in "attempts", as when the library itself takes over an expired lock.
+-- The handler is YAML. It names Active Job's class, a delayed method, or the job's own class.
+--
+-- Releases: delayed_job_active_record 4.1
+-- Schema: public
+-- Table: delayed_jobs
+-- Columns: delayed_jobs id:integer attempts:integer handler last_error run_at locked_at failed_at
+-- Columns: delayed_jobs locked_by
+-- Running: locked_at IS NOT NULL AND failed_at IS NULL
+-- Requeue: locked_at = NULL, locked_by = NULL
+-- Fail: locked_at = NULL, locked_by = NULL, failed_at = timezone('UTC', now()),
+-- Fail: last_error = 'worker died (deaths in a row: ' || ql3_deaths || ')'
+-- Type: coalesce(substring(handler FROM '(?n)^  job_class: (\S+)'),
+-- Type: substring(handler FROM '(?n)^method_name: :(\S+)'),
+-- Type: substring(handler FROM '^--- !ruby/\w+:(\S+)'))
+
+-- Section: notes
+-- Worker identity: ql3 run --no-freeze -- bin/rails jobs:work
+-- Do not wrap "bin/delayed_job start", which daemonizes.
+-- Timeout: delayed_job still restarts a job that is locked for max_run_time (4 hours).
+-- Limitation: a death does not count toward max_attempts. When ql3 fails a job, its failure hook
+-- is not called, and its row is kept whatever destroy_failed_jobs specifies.

@@ -1,0 +1,19 @@
+-- Preset for django-tasks-db (https://pypi.org/project/django-tasks-db/).
+--
+-- A task's errors import the exception class, so Fail names one that always exists.
+--
+-- Releases: django-tasks-db 0.13
+-- Schema: public
+-- Table: django_tasks_database_dbtaskresult
+-- Columns: django_tasks_database_dbtaskresult id status started_at finished_at task_path
+-- Columns: django_tasks_database_dbtaskresult exception_class_path traceback
+-- Running: status = 'RUNNING'
+-- Requeue: status = 'READY', started_at = NULL
+-- Fail: status = 'FAILED', finished_at = now(), exception_class_path = 'builtins.RuntimeError',
+-- Fail: traceback = 'RuntimeError: worker died (deaths in a row: ' || ql3_deaths || ')'
+-- Type: task_path
+
+-- Section: notes
+-- Worker identity: ql3 run --no-freeze -- python manage.py db_worker --no-reload
+-- Limitation: the library never runs a task twice, but ql3 does after a death. Tasks must be safe
+-- to repeat. When ql3 fails a task, the signal task_finished is not sent.

@@ -1,0 +1,19 @@
+-- Preset for Laravel's database queue (https://laravel.com/docs/queues).
+--
+-- Laravel counts an attempt when it reserves a job, and fails a job that exceeds its tries before
+-- running it. That also fills failed_jobs and calls failed(), so there is no Fail here.
+--
+-- Releases: Laravel 8 and later
+-- Schema: public
+-- Table: jobs
+-- Columns: jobs id:integer queue payload attempts:integer reserved_at:integer
+-- Columns: jobs available_at:integer created_at:integer
+-- Running: reserved_at IS NOT NULL
+-- Requeue: reserved_at = NULL
+-- Type: payload::json ->> 'displayName'
+
+-- Section: notes
+-- Worker identity: ql3 run --no-freeze -- php artisan queue:work --tries=3
+-- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
+-- Timeout: Laravel still restarts a live job after retry_after (90 s). Raise it above your longest
+-- job.

@@ -1,0 +1,24 @@
+-- Preset for pgqueuer (https://pypi.org/project/pgqueuer/).
+--
+-- A death does not count in "attempts", as when the library itself takes over a stale job.
+-- Its trigger sends no notification for an UPDATE, so an idle worker would wait up to 30 s.
+--
+-- Releases: pgqueuer 1.6
+-- Schema: public
+-- Table: pgqueuer
+-- Columns: pgqueuer id:integer queue_manager_id updated heartbeat status entrypoint attempts:integer
+-- Running: status = 'picked'
+-- Requeue: status = 'queued', queue_manager_id = NULL, updated = now()
+-- Fail: status = 'failed', queue_manager_id = NULL, updated = now()
+-- Then: SELECT pg_notify('ch_pgqueuer', json_build_object(
+-- Then: 'channel', 'ch_pgqueuer', 'type', 'table_changed_event', 'operation', 'update',
+-- Then: 'table', 'pgqueuer', 'sent_at', now())::text)
+-- Type: entrypoint
+
+-- Section: notes
+-- Worker identity: ql3 run --no-freeze --tag-url DATABASE_URL -- pgq run app:main
+-- asyncpg takes the tag only from its URL, so name the variable that holds it.
+-- Timeout: pgqueuer still restarts a live job whose heartbeat stalls for heartbeat_timeout (30 s).
+-- Raise it if a job can block the event loop.
+-- Limitation: a death does not count toward max_attempts. When ql3 fails a job, it is held as with
+-- on_failure="hold". Schedules are not covered.
