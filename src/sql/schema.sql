@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 497ef4e2fc3e3326
+-- Scripts: bfa1333bb366ee7a
 
 CREATE SCHEMA ql3;
 
@@ -494,10 +494,11 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
                     ql3_conclude_page,ql3_require_fence,ql3_observe,ql3_observe_one,ql3_dispatch_claim,ql3_dispatch_permit,
                     ql3_dispatch_extend,ql3_dispatch_settle,ql3_dispatch_reassert,ql3_dispatch_observe,
                     ql3_kinds,ql3_survey,ql3_survey_jobs,ql3_claim_jobs,ql3_heartbeat,ql3_report_workers,ql3_sightings,
-                    ql3_record_sightings,ql3_last_alive}'::name[]),
+                    ql3_record_sightings,ql3_last_alive,ql3_stop_overdue}'::name[]),
       ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_horizon,ql3_survey,ql3_survey_jobs}'),
       ('operator', '{ql3_dispatch_override,ql3_dispatch_record,ql3_confirm_promotion,ql3_halt_dispatch,
                      ql3_unhalt_dispatch,ql3_attach_source,ql3_detach_source,ql3_run_as_owner,ql3_pause,ql3_resume,ql3_import,ql3_prune,
+                     ql3_stop_worker,ql3_stop_progress,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,
@@ -855,7 +856,7 @@ CREATE FUNCTION ql3.ql3_requeue(kind text, id text, attempt text, reason text, f
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_requeue';
 
-COMMENT ON FUNCTION ql3.ql3_requeue(kind text, id text, attempt text, reason text, force boolean) IS 'Runs the transition for the attempt that ql3_jobs showed, and audits it. Returns requeued, or stale if the job has changed. Without force, returns alive if the last check found the worker alive, and unchecked if there was no check';
+COMMENT ON FUNCTION ql3.ql3_requeue(kind text, id text, attempt text, reason text, force boolean) IS 'Runs the transition for the attempt that ql3_jobs showed, and audits it. Returns requeued, discarded if the transition ended the job instead, or stale if the job has changed. Without force, returns alive if the last check found the worker alive, and unchecked if there was no check';
 
 CREATE FUNCTION ql3.ql3_require_fence(kind text, id text, owner text, token uuid, version bigint) RETURNS SETOF ql3.incident
     LANGUAGE c COST 100 ROWS 1
@@ -919,6 +920,27 @@ CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sig
     AS '$libdir/ql3', 'ql3_sightings';
 
 COMMENT ON FUNCTION ql3.ql3_sightings(kind text, names text[]) IS 'The stored sightings under these names (at most 20,000), oldest first';
+
+CREATE FUNCTION ql3.ql3_stop_overdue(kind text) RETURNS json
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_stop_overdue';
+
+COMMENT ON FUNCTION ql3.ql3_stop_overdue(kind text) IS 'Requests at most one stop for a job that has overrun the --max-runtime of its kind, and audits it. Returns NULL if no stop is due or the kind is paused.';
+
+CREATE FUNCTION ql3.ql3_stop_progress(kind text, request uuid) RETURNS json
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_stop_progress';
+
+COMMENT ON FUNCTION ql3.ql3_stop_progress(kind text, request uuid) IS 'Reports on a request of ql3_stop_worker. The key result is requested, stopping or stopped, and finally requeued, discarded, finished, cancelled or expired.';
+
+CREATE FUNCTION ql3.ql3_stop_worker(kind text, id text, attempt text, reason text, grace interval DEFAULT NULL::interval, dry_run boolean DEFAULT false) RETURNS json
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_stop_worker';
+
+COMMENT ON FUNCTION ql3.ql3_stop_worker(kind text, id text, attempt text, reason text, grace interval, dry_run boolean) IS 'Asks ql3 run to stop the worker of the attempt that ql3_jobs showed, and audits it. The grace period is 25 s by default. The key result is requested, eligible after a dry run, or the reason for a rejection. The other keys describe the worker and its other jobs.';
 
 CREATE FUNCTION ql3.ql3_survey(kind text, after_lost_at timestamp with time zone DEFAULT NULL::timestamp with time zone, after_id text DEFAULT NULL::text, batch integer DEFAULT 10000) RETURNS SETOF ql3.surveyed_worker
     LANGUAGE c COST 10000 ROWS 100

@@ -1,4 +1,5 @@
 // ql3 requeue: runs the transition for jobs whose worker an operator knows to have stopped.
+// With --stop-worker, it has the worker stopped first.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -6,8 +7,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
+#include "cli/commands/requeue_stop.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/oncall/job_details.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
@@ -28,6 +31,8 @@ struct RequeueOptions {
   std::string attempt;
   std::string reason;
   bool force = false;
+  bool stop_worker = false;
+  Milliseconds grace = oncall::default_stop_grace;
 };
 
 struct RequeueItem {
@@ -42,6 +47,8 @@ void check_requeue_options(const RequeueOptions& options) {
     throw std::invalid_argument(
         "a dispatch is never sent again; record its outcome with ql3 override");
   }
+  if (options.stop_worker && options.ids.size() != 1)
+    throw std::invalid_argument("--stop-worker needs exactly one job id");
   if (options.ids.empty() == options.host.empty())
     throw std::invalid_argument("give either job ids or --host");
   if (!options.attempt.empty() && options.ids.size() != 1)
@@ -148,6 +155,9 @@ void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueO
     }
     std::string why = oncall::rejection_text(result);
     if (result == "alive" || result == "unchecked") why += "; --force overrides this";
+    if (result == "alive") why += ", and --stop-worker stops the worker first";
+    if (const std::string hint = oncall::id_hint(job.id); job.attempt.empty() && !hint.empty())
+      why += ". " + hint;
     fmt::print("{} {}{}\n", printable(job.id), result,
                why.empty() ? "" : ": not requeued, because " + why);
   }
@@ -156,6 +166,11 @@ void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueO
 
 int requeue_jobs(const RequeueOptions& options) {
   check_requeue_options(options);
+  if (options.stop_worker) {
+    return stop_worker_and_requeue({options.database, options.consent, options.kind,
+                                    options.ids.front(), options.attempt, options.reason,
+                                    options.grace});
+  }
   Connection connection(connection_to(options.database));
   std::vector<RequeueItem> items = plan_requeue(connection, options);
   if (items.empty())
@@ -185,6 +200,13 @@ Run declare_requeue(CLI::App& app) {
   app.add_option("--attempt", options->attempt, "only the attempt that ql3 explain showed")
       ->check(blank_fault);
   app.add_flag("--force", options->force, "also if the worker was alive or never checked");
+  CLI::Option* const stop =
+      app.add_flag("--stop-worker", options->stop_worker,
+                   "have ql3 run stop the job's worker, and requeue the job after its exit")
+          ->excludes("--force", "--host");
+  add_duration(app, "--grace", options->grace, Milliseconds(0), oncall::stop_grace_max,
+               "time between SIGTERM and SIGKILL (default 25s)")
+      ->needs(stop);
   add_reason(app, options->reason);
   add_consent_options(app, options->consent);
   add_dsn_option(app, options->database.dsn);
@@ -194,7 +216,7 @@ Run declare_requeue(CLI::App& app) {
 }
 
 const Command requeue_command(Group::targets, "requeue",
-                              "requeue jobs whose worker you know has stopped",
+                              "requeue jobs whose worker has stopped, or stop it first",
                               {DatabaseUrl::preferred, UnderWatch::refresh_first}, declare_requeue);
 
 }  // namespace

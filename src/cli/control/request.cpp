@@ -44,6 +44,7 @@ bool poll_watcher(Condition is_met) {
 
 RequeueConfirmation confirmation_of(std::string_view outcome) {
   if (outcome == "applied") return {"requeued", ""};
+  if (outcome == "applied: discarded") return {"discarded", ""};
   if (outcome == "unconfirmed") return {};
   return {"failed",
           "the queue's database did not apply the requeue (" + std::string(outcome) + ")"};

@@ -11,7 +11,7 @@ namespace ql3::cli::watch {
 
 // What the queue's database did with a requeue.
 struct RequeueConfirmation {
-  std::string result = "in_doubt";  // or requeued, or failed
+  std::string result = "in_doubt";  // or requeued, discarded or failed
   std::string reason = "the queue's database has not confirmed the requeue";
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <future>
 #include <string>
 #include <thread>
@@ -46,7 +47,7 @@ ExitProgress record_exit_in(const std::string& table, const Incarnation& ended, 
 ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status) {
   try {
     ExitProgress least = ExitProgress::complete;
-    for (const auto& [table, trusted] : registry.tables()) {
+    for (const auto& [table, trusted, has_stops] : registry.tables()) {
       if (trusted) least = std::min(least, record_exit_in(table, ended, registry, wait_status));
     }
     return least;
@@ -68,7 +69,7 @@ bool was_handed_over(const Incarnation& self) {
 // The lease must not expire either, because nothing will freeze that worker.
 ExitProgress give_up_leases(Registry& registry) {
   try {
-    for (const auto& [table, trusted] : registry.tables()) {
+    for (const auto& [table, trusted, has_stops] : registry.tables()) {
       if (trusted) registry.renew(table, false);
     }
   } catch (const StoreError&) {
@@ -127,7 +128,8 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     log::warn("sessions of {} may still be active; another wrapper will release its jobs",
               launch.self.tag);
   }
-  _exit(shell_status(end.wait_status));
+  // Restart=on-failure and its like would not replace a worker that exits with 0 on SIGTERM.
+  _exit(shell_status(end.needs_restart && end.wait_status == 0 ? SIGTERM : end.wait_status));
 }
 
 void record_predecessors(const Launch& launch, Registry& registry) {

@@ -16,6 +16,7 @@ struct WorkerEnd {
   std::function<bool()> acquire;
   // Whether a stop signal has arrived since the last call.
   std::function<bool()> take_stop_signal;
+  bool needs_restart = false;  // it was stopped because of a job
 };
 
 // The last step of a wrapper. Records the exit, releases the incarnation, and exits with the

@@ -83,7 +83,7 @@ class Keeper {
     };
     record_and_exit(launch_, registry_, state_,
                     {tree_.status().value_or(SIGKILL), shutdown_.requested(), acquire,
-                     [this] { return take_stop_signal(); }});
+                     [this] { return take_stop_signal(); }, shutdown_.is_for_job()});
   }
 
  private:
@@ -95,6 +95,7 @@ class Keeper {
     const Lease::State lease = lease_.state();
     if (!lease.lost.empty()) kill(lease.lost);
     relay_due_signals();
+    for (const Lease::Stop& stop : lease.stops) begin_stop(stop);
     const Shutdown::Step ending = phase_ == Phase::killed ? Shutdown::Step{} : shutdown_.step();
     if (!ending.reason_to_kill.empty()) kill(ending.reason_to_kill);
     std::optional<Clock::Time> next;
@@ -224,6 +225,13 @@ class Keeper {
     shutdown_.request(signal);
     if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
     finish_resuming();
+  }
+
+  // A frozen worker gets the signal when it resumes.
+  void begin_stop(const Lease::Stop& stop) {
+    if (phase_ == Phase::killed) return;
+    log::warn("stopping the worker within {}: {}", ql3::to_text(stop.grace), stop.reason);
+    shutdown_.stop_for_job(stop.grace);
   }
 
   void relay_due_signals() {

@@ -51,6 +51,12 @@ void Lease::lose(std::string reason) {
   eventfd_write(changes(), 1);
 }
 
+void Lease::request_stop(Stop stop) {
+  const std::lock_guard lock(mutex_);
+  state_.stops.push_back(std::move(stop));
+  eventfd_write(changes(), 1);
+}
+
 bool Lease::is_lost() {
   const std::lock_guard lock(mutex_);
   return !state_.lost.empty();
@@ -83,7 +89,9 @@ Lease::State Lease::state() {
   const std::lock_guard lock(mutex_);
   eventfd_t count = 0;
   eventfd_read(changes(), &count);
-  return state_;
+  State present = state_;
+  state_.stops.clear();
+  return present;
 }
 
 void Lease::update_timer() {

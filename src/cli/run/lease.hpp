@@ -5,9 +5,11 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/base/process.hpp"
 #include "client/clock.hpp"
+#include "client/duration.hpp"
 
 namespace ql3::cli::wrapper {
 
@@ -22,11 +24,18 @@ class Lease {
     std::string remedy;
   };
 
+  // A request from the database to stop the worker.
+  struct Stop {
+    std::string reason;
+    Milliseconds grace;
+  };
+
   struct State {
     std::optional<Clock::Time> end;  // nothing: there is no lease to enforce
     bool attempted = false;          // the first attempt to register is over
     Failure failure;
-    std::string lost;  // if not empty, why the worker must be killed
+    std::string lost;         // if not empty, why the worker must be killed
+    std::vector<Stop> stops;  // those since the last state()
   };
 
   explicit Lease(Clock::Length watchdog_delay);
@@ -39,6 +48,7 @@ class Lease {
   void finish_attempt(Failure failure);
   void lose(std::string reason);
   bool is_lost();
+  void request_stop(Stop stop);
 
   // Asks the renewal thread to look for a session with the tag from `since` on. Returns the time up
   // to which there was none; nothing before the first check, and once there was one.

@@ -26,7 +26,10 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
                                                WHERE datname = current_catalog), 'MEMBER')
        OR home.nspname = ANY (pg_catalog.current_schemas(false))
           AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE'),
-       c.oid
+       c.oid,
+       EXISTS (SELECT FROM pg_catalog.pg_proc
+                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_stop')::name
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
@@ -87,7 +90,8 @@ std::vector<IncarnationTable> Registry::tables() {
   for (int row = 0; row < result.rows(); ++row) {
     const std::int64_t oid = result.integer(row, 2);
     if (result.boolean(row, 1)) trusted_.insert(oid);
-    found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid)});
+    found.push_back(
+        {std::string(result.text(row, 0)), trusted_.contains(oid), result.boolean(row, 3)});
   }
   return found;
 }
@@ -117,6 +121,19 @@ Renewed Registry::renew(const std::string& table, bool will_freeze) {
   const Result result = call(table, "renew($1::text, $2::boolean)",
                              {launch_.self.tag, will_freeze ? "true" : "false"});
   return meaning_of(result.text(0, 0), words);
+}
+
+std::optional<Lease::Stop> Registry::take_stop(const std::string& table, bool stopping) {
+  const Result result =
+      query(fmt::format("SELECT job, grace_ms, overran FROM {}_stop($1::text, $2::boolean)"
+                        " ORDER BY grace_ms LIMIT 1",
+                        table.substr(0, table.size() - 1)),
+            {launch_.self.tag, stopping ? "true" : "false"});
+  if (result.rows() == 0) return std::nullopt;
+  const std::string job = ascii_text(clean_text(result.text(0, 0), 255));
+  return Lease::Stop{result.boolean(0, 2) ? fmt::format("job {} has overrun --max-runtime", job)
+                                          : fmt::format("an operator is requeueing job {}", job),
+                     Milliseconds(result.integer(0, 1))};
 }
 
 void Registry::record_exit(const std::string& table, const Incarnation& incarnation,

@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "cli/run/launch.hpp"
+#include "cli/run/lease.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::wrapper {
@@ -16,6 +18,7 @@ namespace ql3::cli::wrapper {
 struct IncarnationTable {
   std::string name;  // qualified and quoted for SQL
   bool trusted;      // its owner's functions may run with the worker's privileges
+  bool has_stops;    // false for a preset of release 1.1.0
 };
 
 enum class Renewed { yes, release_due, ended, missing };
@@ -45,6 +48,8 @@ class Registry {
   std::vector<IncarnationTable> tables();
   Route enroll(const std::string& table, const Incarnation& incarnation);
   Renewed renew(const std::string& table, bool will_freeze);
+  // Accepts a request to stop the worker. `stopping`: the wrapper has already accepted one.
+  std::optional<Lease::Stop> take_stop(const std::string& table, bool stopping);
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Returns the tags that still wait for sessions to end.
   std::vector<std::string> release(const std::string& table);

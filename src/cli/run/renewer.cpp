@@ -35,6 +35,7 @@ void Renewer::run(const std::stop_token& stop) {
     } else {
       refused_since_.reset();
       lease_.finish_attempt({});
+      take_stops();
       follow_up();
     }
     std::unique_lock lock(mutex);
@@ -84,7 +85,7 @@ void Renewer::renew_all() {
         "the worker is unprotected: no table of incarnations was found; "
         "\"ql3 attach --preset NAME\" creates one");
   }
-  for (const auto& [table, trusted] : existing) {
+  for (const auto& [table, trusted, has_stops] : existing) {
     try {
       if (!trusted) {
         warn(
@@ -94,6 +95,7 @@ void Renewer::renew_all() {
         continue;
       }
       if (!tables_.contains(table)) enroll(table);
+      tables_.at(table).has_stops = has_stops;
       renew(table);
     } catch (const StoreError& error) {
       if (tables_.contains(table)) {
@@ -167,6 +169,24 @@ void Renewer::renew(const std::string& table) {
     warn(fmt::format("the row in {} is missing; registering again", table));
     registry_.enroll(table, launch_.self);
   }
+}
+
+// The other queues learn of a stop before the worker does, so that they spare its jobs too.
+void Renewer::take_stops() {
+  std::vector<Lease::Stop> stops;
+  const auto ask_all = [&] {
+    for (const auto& [table, registration] : tables_) {
+      if (!registration.has_stops) continue;
+      try {
+        if (auto stop = registry_.take_stop(table, is_stopping_)) stops.push_back(std::move(*stop));
+      } catch (const StoreError& error) {
+        warn(fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
+      }
+    }
+  };
+  ask_all();
+  if (!stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1) ask_all();
+  for (Lease::Stop& stop : stops) lease_.request_stop(std::move(stop));
 }
 
 // These are separate statements, so that their errors cannot undo a renewal.

@@ -31,6 +31,7 @@ class Renewer {
     bool can_expire = false;
     Clock::Time prune_at = {};
     bool release_due = false;
+    bool has_stops = false;
   };
 
   void check_ability_to_freeze();
@@ -39,6 +40,7 @@ class Renewer {
   void forget_dropped(const std::vector<IncarnationTable>& existing);
   void enroll(const std::string& table);
   void renew(const std::string& table);
+  void take_stops();
   void follow_up();
   void clean_up(const std::string& table, Registration& registration);
   std::optional<Clock::Time> lease_end() const;
@@ -51,6 +53,7 @@ class Renewer {
   std::map<std::string, Registration> tables_;
   bool will_freeze_;
   bool is_pooled_ = false;
+  bool is_stopping_ = false;
   std::optional<StoreError> failure_;  // of a renewal in this round
   std::optional<Clock::Time> refused_since_;
   TagCheck tag_check_{launch_, registry_};

@@ -16,10 +16,19 @@ namespace ql3::cli::wrapper {
 bool Shutdown::is_stop_signal(int signal) { return signal == SIGTERM || signal == SIGINT; }
 
 void Shutdown::request(int signal) {
+  if (!requested_at_) requested_at_ = BootClock::now();
+  if (!requested()) heeding_ = descendants_heeding(signal);
   signal_ = signal;
-  if (requested_at_) return;
-  requested_at_ = BootClock::now();
-  heeding_ = descendants_heeding(signal);
+}
+
+void Shutdown::stop_for_job(Milliseconds grace) {
+  grace_end_ = earliest_time(grace_end_, BootClock::now() + grace);
+  // Many workers take a second signal as an order to abandon their jobs.
+  if (requested()) return;
+  signal_ = SIGTERM;
+  heeding_ = descendants_heeding(SIGTERM);
+  tree_.forward(SIGTERM);
+  delivered(false);
 }
 
 void Shutdown::delivered(bool by_sender) {
@@ -29,6 +38,7 @@ void Shutdown::delivered(bool by_sender) {
 
 Shutdown::Step Shutdown::step() {
   const Clock::Time now = BootClock::now();
+  if (grace_end_ && now >= *grace_end_) return {"its grace period has ended", std::nullopt};
   std::optional<Clock::Time> deadline;
   if (requested_at_ && launch_.stop_timeout > Milliseconds(0)) {
     deadline = *requested_at_ + launch_.stop_timeout;
@@ -40,7 +50,7 @@ Shutdown::Step Shutdown::step() {
   }
   const std::optional<int> status = tree_.status();
   Step result = status ? step_with_leftovers(now, *status) : Step{};
-  result.next = earliest_time(result.next, deadline);
+  result.next = earliest_time(result.next, earliest_time(deadline, grace_end_));
   return result;
 }
 

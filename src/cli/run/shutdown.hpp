@@ -20,6 +20,9 @@ class Shutdown {
   static bool is_stop_signal(int signal);
 
   void request(int signal);
+  // Sends SIGTERM unless a stop signal has come before, and has the tree killed after `grace`.
+  void stop_for_job(Milliseconds grace);
+  bool is_for_job() const { return grace_end_.has_value(); }
   bool requested() const { return signal_ != 0; }
   // The stop signal was forwarded, unless its sender had already signalled every process.
   void delivered(bool by_sender);
@@ -43,7 +46,8 @@ class Shutdown {
   Reach reach_ = Reach::nobody;
   // The processes that did not ignore the signal just before they got it, if that is known.
   std::optional<std::set<std::string>> heeding_;
-  std::optional<Clock::Time> requested_at_;
+  std::optional<Clock::Time> requested_at_;  // by a signal to the wrapper
+  std::optional<Clock::Time> grace_end_;
   std::optional<Clock::Time> command_ended_at_;
 };
 

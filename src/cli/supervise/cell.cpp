@@ -109,7 +109,10 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
       progress_(listener(prefix_)),
       has_unlisted_jobs_(stores.has_unlisted_jobs),
       detached_(std::bind_front(&PgSurveyStore::attached_kinds, &surveys_), stores.is_detached,
-                listener(prefix_)) {
+                listener(prefix_)),
+      overruns_(stores.stop_overdue ? stores.stop_overdue
+                                    : std::bind_front(&PgSurveyStore::stop_overdue, &surveys_),
+                std::min<Clock::Length>(options.recheck, std::chrono::seconds(10))) {
   if (!is_bridged_) {
     surveyor_.share_conclusions(std::bind_front(&PgSurveyStore::conclude_page, &surveys_));
   }
@@ -239,6 +242,12 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
     const auto passed = [&](PassReport report) {
       report_pass(report, ++pass, events);
       error = report.error;
+      for (const std::string& kind : kinds_) {
+        if (error || options_.dry_run || shutdown.drain.stop_requested()) break;
+        // A single run with a custom probe would open a connection only for this.
+        if (!is_for_good() && probes_.custom.find(kind) != nullptr) continue;
+        if (!detached_.kinds().contains(kind)) overruns_.run_if_due(kind);
+      }
       if (options_.once || options_.dry_run ||
           (options_.until_converged && (report.safe || pass >= options_.max_passes))) {
         code = ended(report);

@@ -13,6 +13,7 @@
 #include "cli/supervise/detached_kinds.hpp"
 #include "cli/supervise/job_log.hpp"
 #include "cli/supervise/options.hpp"
+#include "cli/supervise/overruns.hpp"
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/progress_log.hpp"
 #include "cli/supervise/service_manager.hpp"
@@ -44,6 +45,7 @@ struct CellStores {
   std::function<bool(const std::string& kind)> is_detached = {};
   // Collects from the connection on which `claims` runs the transitions.
   FateNotices* notices = nullptr;
+  OverrunCheck::StopOverdue stop_overdue = {};
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -96,6 +98,7 @@ class Cell {
   const std::function<bool()> has_unlisted_jobs_;
   std::vector<std::string> kinds_;
   DetachedKinds detached_;
+  OverrunCheck overruns_;
   std::map<std::string, std::shared_ptr<LossTimer>> loss_timers_;
   // Absent until the database has named its presets, if no option names a kind.
   std::optional<RecoverySupervisor> supervisor_;

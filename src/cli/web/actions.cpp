@@ -1,5 +1,6 @@
 // Confirming and performing an operator's action.
 #include "cli/control/request.hpp"
+#include "cli/web/stop_worker.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 
@@ -112,6 +113,12 @@ class ActionReport {
     items_.emplace_back(item);
   }
 
+  void add_discarded(Values item) {
+    ++discarded_;
+    item.emplace("outcome", "Not requeued: " + oncall::rejection_text("discarded") + ".");
+    items_.emplace_back(item);
+  }
+
   // The control database of ql3 watch has the change, but the queue's database may not.
   void add_unconfirmed(Values item) {
     unconfirmed_ = true;
@@ -125,7 +132,9 @@ class ActionReport {
     if (unconfirmed_) return {"results", "Not confirmed", {{"items", items_}}, 504};
     if (succeeded_ == items_.size()) return {"results", "Done", {{"items", items_}}};
     return {"results",
-            succeeded_ == 0 ? "Nothing was changed" : "Partly done",
+            succeeded_ > 0   ? "Partly done"
+            : discarded_ > 0 ? "Not requeued"
+                             : "Nothing was changed",
             {{"items", items_}},
             409};
   }
@@ -133,6 +142,7 @@ class ActionReport {
  private:
   ValueList items_;
   std::size_t succeeded_ = 0;
+  std::size_t discarded_ = 0;
   bool unconfirmed_ = false;
 };
 
@@ -182,6 +192,10 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
       result = confirmations.at(id).result;
       rejection = confirmations.at(id).reason;
     }
+    if (result == "discarded") {
+      report.add_discarded(values_of_unlisted(kind, id));
+      continue;
+    }
     if (result == "in_doubt" || (!stored && rejection.empty())) {
       report.add_unconfirmed(values_of_unlisted(kind, id));
       continue;
@@ -195,6 +209,7 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
 }  // namespace
 
 Page confirm_action(const Visit& visit) {
+  if (visit.fields.require("action") == "stop") return confirm_stop(visit);
   const WebAction& action = requested_action(visit.fields);
   ValueList items;
   bool offers_force = false;
@@ -224,10 +239,11 @@ Page confirm_action(const Visit& visit) {
 }
 
 Page perform_action(const Visit& visit) {
-  const WebAction& action = requested_action(visit.fields);
   if (visit.fields.require("reason").find_first_not_of(" \t\r\n") == std::string::npos) {
     throw HttpError(400, "The reason must not be blank.");
   }
+  if (visit.fields.require("action") == "stop") return perform_stop(visit);
+  const WebAction& action = requested_action(visit.fields);
   if (action.scope == ActionScope::jobs) return perform_on_jobs(visit, action);
   const std::string result = act_on_subject(visit, action);
   ActionReport report;

@@ -38,6 +38,10 @@ std::set<std::string> PgSurveyStore::attached_kinds() {
   return kinds;
 }
 
+std::string PgSurveyStore::stop_overdue(const std::string& kind) {
+  return query("SELECT ql3.ql3_stop_overdue($1::text)", {kind}).optional_text(0, 0).value_or("");
+}
+
 DatabaseTime PgSurveyStore::read_clock() {
   return measure_database_time([this](const char* statement) { return query(statement, {}); });
 }

@@ -38,6 +38,9 @@ class PgSurveyStore : public SurveyStore {
   // The attached kinds that this role may supervise.
   std::set<std::string> attached_kinds();
 
+  // The JSON text that ql3_stop_overdue returns; empty if no stop was due.
+  std::string stop_overdue(const std::string& kind);
+
   // This connection is idle while a batch is concluded, so it can take a part of it.
   std::vector<Concluded> conclude_page(const Holder& holder,
                                        std::span<const Conclusion> conclusions,

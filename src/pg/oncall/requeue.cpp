@@ -19,7 +19,8 @@ constinit statement build_requeue_documents{
     "         'missing_since', (SELECT extract(epoch FROM CASE state WHEN 'alive' THEN checked_at ELSE changed_at END)"
     "                             FROM ql3.workers WHERE kind = $6 AND worker = $5)),"
     "       jsonb_build_object('state', $3, 'run_id', $4, 'worker', $5::jsonb)::text,"
-    "       jsonb_build_object('state', 'requeued', 'forced', $2)::text",
+    "       jsonb_build_object('state', 'requeued', 'forced', $2)::text,"
+    "       jsonb_build_object('state', 'discarded', 'forced', $2)::text",
     TEXTOID,
     BOOLOID,
     TEXTOID,
@@ -57,7 +58,7 @@ class operator_requeue {
     std::int64_t const version = version_after(status_.version);
     update_claimed(row, request_.kind, job_.row, stamp(), version, 0);
     apply(change, {request_.kind, request_.id, requeue_owner, token_.digest, version});
-    return "requeued";
+    return change.has_discarded() ? "discarded" : "requeued";
   }
 
  private:
@@ -110,7 +111,8 @@ class operator_requeue {
     conclude_claim({&row, &reader_.from(), listing_of(row, &reader_.from()), clock_now()},
                    {requeue_verdict, evidence.kept, concluded_as::applied, {}}, digest, history);
     history.write();
-    audit({"requeue", claim.kind, claim.id, request_.reason, documents.text(0, 2), documents.text(0, 3)});
+    audit({"requeue", claim.kind, claim.id, request_.reason, documents.text(0, 2),
+           documents.text(0, change.has_discarded() ? 4 : 3)});
   }
 
   requeue_request request_;

@@ -139,6 +139,8 @@ bool transition::call_all(const judged_incident* incidents, int count, instant u
     }
   }
   call([&] {
+    const char* const outcome = GetConfigOption("ql3_transition.outcome", true, false);
+    discarded_ = outcome != nullptr && std::strcmp(outcome, "discarded") == 0;
     AtEOXact_GUC(false, caller.level);  // settings the transition changed
     SetUserIdAndSecContext(caller.user, caller.context);
   });

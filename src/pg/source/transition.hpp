@@ -52,6 +52,9 @@ class transition {
     return done;
   }
 
+  // Whether the last run reported, in the setting ql3_transition.outcome, that its job will not run again.
+  bool has_discarded() const { return discarded_; }
+
  private:
   // False when it met a deferred constraint.
   template <class Check>
@@ -92,6 +95,7 @@ class transition {
   Oid owner_;
   bool comes_first_;
   int lock_wait_ms_ = 0;
+  bool discarded_ = false;
 };
 
 // Called once from _PG_init.

@@ -159,6 +159,11 @@ BEGIN
         EXECUTE format('SELECT %s($1, $2, $3, $4, $5)', transition)
            INTO changed USING job.id, job.run_id, job.lost_at, job.verdict, job.evidence;
         result := CASE WHEN changed THEN 'applied' ELSE 'stale' END;
+        IF current_setting('ql3_transition.outcome', true) = 'discarded' THEN
+          PERFORM set_config('ql3_transition.outcome', '', true);
+          error := CASE WHEN changed THEN 'discarded' END;
+          job.whole := jsonb_set(job.whole, '{event,after,state}', '"discarded"', false);
+        END IF;
       EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
         result := 'failed';
         error := format('%s (SQLSTATE %s)', left(SQLERRM, 500), SQLSTATE);

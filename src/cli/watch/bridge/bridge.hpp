@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/control/stop_script.hpp"
 #include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
 #include "cli/watch/bridge/side_reads.hpp"
@@ -26,6 +27,12 @@ class Bridge final : public SurveyStore, public ClaimStore {
 
   // A Presence::Exchange: watchers with separate control databases meet in the queue's database.
   std::vector<std::string> heartbeat(const std::string& owner, const Presence::Duty& duty);
+
+  // An OverrunCheck::StopOverdue.
+  std::string stop_overdue(const std::string& kind) {
+    const Source& source = sources_.at(kind);
+    return std::string(queue_.call(source, stop_overdue_script(source)).text(0, 0));
+  }
 
   DatabaseTime read_clock() override;
   SurveyBatch read_workers(const std::string& kind, const SurveyPosition& from) override;

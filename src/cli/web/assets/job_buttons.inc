@@ -2,6 +2,7 @@
 <input type="hidden" name="token" value="{{token}}">
 <input type="hidden" name="kind" value="{{kind}}">
 <button class="primary" name="action" value="requeue">Requeue…</button>
+<button name="action" value="stop">Stop worker…</button>
 <button name="action" value="release">Check again…</button>
 <button name="action" value="park">Park…</button>
 )asset"},

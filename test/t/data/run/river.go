@@ -4,7 +4,9 @@ package main
 import (
 	"context"
 	"os"
+	"os/signal"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -46,7 +48,12 @@ func main() {
 		Workers:    workers,
 	}))
 	must(0, client.Start(ctx))
-	select {}
+	if os.Getenv("GRACEFUL") == "" {
+		select {}
+	}
+	stopping, _ := signal.NotifyContext(ctx, syscall.SIGTERM)
+	<-stopping.Done()
+	must(0, client.Stop(ctx))
 }
 
 func must[T any](value T, err error) T {

@@ -1,0 +1,99 @@
+#include "cli/commands/requeue_stop.hpp"
+
+#include <chrono>
+#include <thread>
+
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/output.hpp"
+#include "client/clock.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+// For the wrapper to record the exit, and then again for a supervisor to requeue the job.
+constexpr std::chrono::seconds stop_step_limit{30};
+
+bool confirm_stop(const oncall::Job& job, const oncall::StopReply& plan,
+                  const StopOptions& options) {
+  fmt::print(stderr, "{}\n{}\n", printable(fmt::format("Job {} runs in {}.", job.id, plan.worker)),
+             oncall::other_jobs_text(plan));
+  for (const std::string& id : plan.other_jobs) fmt::print(stderr, "  {}\n", printable(id));
+  if (const auto unlisted = plan.other_count - std::ssize(plan.other_jobs); unlisted > 0) {
+    fmt::print(stderr, "  and {} more\n", unlisted);
+  }
+  if (plan.others_fail) {
+    log::warn("with --on-death fail, job {} fails instead of running again", printable(job.id));
+  }
+  return agreed(options.consent,
+                fmt::format("send the worker SIGTERM, kill it after {}, and then requeue job {}",
+                            to_text(options.grace), job.id));
+}
+
+// The database decides when a request that was not taken expires.
+std::string await_stop(oncall::WorkerStop& stop, Milliseconds grace) {
+  std::string state;
+  Clock::Time since = BootClock::now();
+  for (std::string next = "requested";; next = stop.progress()) {
+    if (next != "requested" && next != "stopping" && next != "stopped") return next;
+    if (next != state) {
+      state = next;
+      since = BootClock::now();
+      log::info("{}", oncall::stop_result_text(state));
+    }
+    const Milliseconds limit = stop_step_limit + (state == "stopping" ? grace : Milliseconds(0));
+    if (state != "requested" && BootClock::now() > since + limit) return state;
+    std::this_thread::sleep_for(Milliseconds(250));
+  }
+}
+
+void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
+                       const StopOptions& options) {
+  const std::string meaning = oncall::stop_result_text(reply.result);
+  if (!options.database.json) {
+    fmt::print("{} {}{}\n", printable(job.id), printable(reply.result),
+               meaning.empty() ? "" : ": " + meaning);
+    return;
+  }
+  if (!meaning.empty()) log::warn("job {}: {}", printable(job.id), meaning);
+  nlohmann::ordered_json json = nlohmann::ordered_json::array();
+  json.push_back({{"kind", options.kind},
+                  {"id", job.id},
+                  {"attempt", job.attempt},
+                  {"result", reply.result},
+                  {"other_jobs", reply.other_jobs}});
+  fmt::print("{}\n", json_text(json));
+}
+
+}  // namespace
+
+int stop_worker_and_requeue(const StopOptions& options) {
+  Connection connection(connection_to(options.database));
+  oncall::Job job = oncall::read_job(connection, options.kind, options.id).value_or(oncall::Job());
+  job.kind = options.kind;
+  job.id = options.id;
+  if (!options.attempt.empty()) job.attempt = options.attempt;
+  oncall::WorkerStop stop(connection, job);
+  oncall::StopReply reply = stop.check();
+  if (reply.result == "eligible" && confirm_stop(job, reply, options)) {
+    try {
+      reply = stop.request(options.reason, options.grace);
+      if (reply.result == "requested") reply.result = await_stop(stop, options.grace);
+    } catch (const StoreError& error) {
+      if (reply.result == "requested" || error.in_doubt()) {
+        reply.result = "in_doubt";
+        print_stop_result(job, reply, options);
+      }
+      throw;
+    }
+  }
+  print_stop_result(job, reply, options);
+  return reply.result == "requeued" || reply.result == "eligible" ? done : not_converged;
+}
+
+}  // namespace ql3::cli

@@ -1,0 +1,50 @@
+-- What ql3_stop_worker, ql3_stop_progress and ql3_stop_overdue do, for a database without the
+-- extension. It calls the source's stop function, and writes to the shared audit log.
+DO $$
+DECLARE
+  transition constant text[] := @transition@;
+  call jsonb := @call@;
+  reply jsonb;
+  statement text;
+BEGIN
+  -- Other roles may be able to create a function of that name.
+  SELECT format('SELECT %I.%I($1)', nspname, proname) INTO statement
+    FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
+   WHERE nspname = transition[1]::name AND proname = (transition[2] || '_stop')::name
+     AND oidvectortypes(proargtypes) = 'jsonb' AND prorettype = 'jsonb'::regtype
+     AND pg_get_userbyid(proowner) = current_user;
+
+  -- A new hold waits for this lock, so no stop is requested after the hold has committed.
+  LOCK TABLE @home@.ql3_watch_holds IN ROW SHARE MODE;
+  IF statement IS NULL THEN
+    reply := '{"result": "unsupported"}';
+  ELSIF call ->> 'action' <> 'progress' THEN
+    SELECT jsonb_build_object('result', CASE id WHEN '' THEN 'paused' ELSE 'parked' END) INTO reply
+      FROM @home@.ql3_watch_holds WHERE kind = @kind@ AND id IN ('', call ->> 'id')
+     ORDER BY id LIMIT 1;
+  END IF;
+
+  IF reply IS NULL THEN
+    EXECUTE statement INTO reply USING call;
+  END IF;
+  IF jsonb_typeof(reply) = 'array' THEN
+    SELECT job || '{"action": "automatic"}' INTO call
+      FROM jsonb_array_elements(reply) WITH ORDINALITY AS overdue (job, nth)
+     WHERE job ->> 'id' NOT IN (SELECT id FROM @home@.ql3_watch_holds WHERE kind = @kind@)
+     ORDER BY nth LIMIT 1;
+    reply := '{"result": "stale"}';
+    IF FOUND THEN
+      EXECUTE statement INTO reply USING call;
+    END IF;
+  END IF;
+
+  IF reply ->> 'result' = 'requested' AND call ->> 'action' <> 'progress' THEN
+    PERFORM @home@.ql3_watch_log(@kind@, '{}', jsonb_build_array(jsonb_build_object(
+      'at', clock_timestamp(), 'actor', session_user, 'role_set', session_user,
+      'action', 'stop_worker', 'kind', @kind@, 'id', call -> 'id', 'reason', @reason@,
+      'before', jsonb_build_object('run_id', call -> 'run_id'),
+      'after', reply - '{result,other_jobs,others_fail}'::text[], 'origin', reply -> 'request')));
+  END IF;
+  PERFORM set_config('ql3_watch.reply', (reply || jsonb_build_object('id', call -> 'id'))::text, true);
+END $$;
+SELECT current_setting('ql3_watch.reply')

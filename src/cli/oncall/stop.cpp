@@ -1,0 +1,157 @@
+#include "cli/oncall/stop.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/command.hpp"
+#include "cli/control/privileges.hpp"
+#include "cli/control/routing.hpp"
+#include "cli/control/script.hpp"
+#include "cli/control/stop_script.hpp"
+#include "cli/output.hpp"
+#include "cli/presets/queue.hpp"
+#include "cli/presets/quoting.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::oncall {
+
+namespace {
+
+// A preset is registered under its aliases, but the stop function is beside the real transition.
+watch::SourceName without_alias(Connection& queue, watch::SourceName source) {
+  if (!source.is_preset) return source;
+  for (const presets::Queue& found : presets::detect_queues(queue)) {
+    if (found.settings.kind != source.kind ||
+        found.installed_revision < presets::first_revision_with_home) {
+      continue;
+    }
+    source.transition =
+        presets::sql_identifier(found.installed_home) + "." + found.preset.requeue_name();
+  }
+  return source;
+}
+
+watch::SourceName watched_source(Connection& queue, const std::string& kind) {
+  std::vector<std::string> obstacles;
+  const std::vector<watch::SourceName> sources = watch::registered_sources(queue, &obstacles);
+  const auto source = std::ranges::find(sources, kind, &watch::SourceName::kind);
+  if (source != sources.end()) {
+    watch::require_safe_login(queue, *source);
+    return without_alias(queue, *source);
+  }
+  if (!obstacles.empty()) throw StoreError("42501", {"cannot use " + obstacles.front(), "", ""});
+  throw StoreError("42704", {fmt::format("kind \"{}\" is not attached", kind), "", ""});
+}
+
+std::string result_in(const nlohmann::json& reply) {
+  const auto result = reply.find("result");
+  // The requests are gone if the kind was attached again in the meantime.
+  return result != reply.end() && result->is_string() ? result->get<std::string>() : "stale";
+}
+
+}  // namespace
+
+WorkerStop::WorkerStop(Connection& control, Job job) : control_(control), job_(std::move(job)) {
+  if (!watch::is_routed()) return;
+  source_ = watched_source(queue_.emplace(connection_to({watch::typed_dsn("")})), job_.kind);
+  const std::vector<Row> rows = fetch(control,
+                                      "SELECT run_id, pg_catalog.to_json(lost_at) #>> '{}'"
+                                      " FROM ql3.ql3_jobs($1::text, $2::text) WHERE attempt = $3",
+                                      {job_.kind, job_.id, job_.attempt});
+  if (!rows.empty()) attempt_ = rows.front();
+}
+
+StopReply WorkerStop::check() { return submit("dry run", default_stop_grace, true); }
+
+StopReply WorkerStop::request(const std::string& reason, Milliseconds grace) {
+  return submit(reason, grace, false);
+}
+
+StopReply WorkerStop::submit(const std::string& reason, Milliseconds grace, bool dry_run) {
+  const std::string interval = fmt::format("{} milliseconds", grace.count());
+  std::string text = "{}";
+  if (!queue_) {
+    text = fetch(control_,
+                 "SELECT ql3.ql3_stop_worker($1::text, $2::text, $3::text, $4::text, $5::interval,"
+                 " $6::boolean)",
+                 {job_.kind, job_.id, job_.attempt, reason, interval, dry_run ? "true" : "false"})
+               .at(0)[0];
+  } else if (attempt_) {
+    const nlohmann::json call = {{"action", dry_run ? "check" : "request"},
+                                 {"id", job_.id},
+                                 {"run_id", (*attempt_)[0]},
+                                 {"lost_at", (*attempt_)[1]},
+                                 {"grace", interval}};
+    text = call_queue(json_text(call), reason);
+  }
+  const auto reply = nlohmann::json::parse(text);
+  if (!reply.contains("worker")) return {result_in(reply)};
+  request_ = reply.value("request", "");
+  return {result_in(reply),
+          fmt::format("{} on {} (PID {})", reply.value("worker", ""), reply.value("host", ""),
+                      reply.value("pid", 0)),
+          reply.value("other_jobs", std::vector<std::string>()), reply.value("other_count", 0),
+          reply.value("others_fail", false)};
+}
+
+std::string WorkerStop::progress() {
+  const std::string text =
+      queue_ ? call_queue(nlohmann::json{{"action", "progress"}, {"request", request_}}.dump(), "")
+             : fetch(control_, "SELECT ql3.ql3_stop_progress($1::text, $2::uuid)",
+                     {job_.kind, request_})
+                   .at(0)[0];
+  return result_in(nlohmann::json::parse(text));
+}
+
+std::string WorkerStop::call_queue(const std::string& call, const std::string& reason) {
+  const std::string script =
+      "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s';"
+      "SET LOCAL row_security = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, "
+      "YMD';" +
+      watch::set_local_role(source_.owner) + watch::stop_script(source_, call, reason);
+  return std::string(watch::query_pinned(queue_.value(), script).text(0, 0));
+}
+
+std::string stop_result_text(const std::string& result) {
+  static const std::map<std::string, std::string> meanings = {
+      {"stale", "the job has changed since it was shown, or is no longer listed"},
+      {"paused", "the kind is paused, so the job would not be requeued; resume it first"},
+      {"parked", "the job is parked, so it would not be requeued; release it first"},
+      {"unsupported",
+       "ql3 cannot stop the workers of this source; it needs a preset or a --table source of "
+       "release 1.2.0 or later, and under ql3 watch the queue's own URL"},
+      {"unwrapped",
+       "ql3 cannot stop the worker, because the job is not known to run under ql3 run"},
+      {"shared",
+       "ql3 does not stop the worker, because the job may also be running in another process"},
+      {"old_wrapper",
+       "ql3 cannot stop the worker, because its ql3 run takes no stop requests, as in release "
+       "1.1.0; send that process SIGTERM yourself, or restart it with this release"},
+      {"lapsed", "ql3 cannot stop the worker, because its ql3 run is not reaching the database"},
+      {"dead", "the worker has stopped already, and the job waits for a supervisor"},
+      {"cancelled", "the attempt ended first, so the worker was not stopped"},
+      {"expired", "ql3 run did not take the request in time, so the worker was not stopped"},
+      {"requested", "ql3 run takes the request after its next renewal"},
+      {"stopping", "the worker got SIGTERM, and has not been seen to exit yet"},
+      {"stopped", "the worker has exited, and the job waits for a supervisor"},
+      {"finished", "the attempt ended by itself while the worker was being stopped"},
+      {"discarded", "the worker was stopped, but " + rejection_text("discarded")},
+      {"in_doubt", "the database did not respond; the worker may still be stopped"}};
+  const auto meaning = meanings.find(result);
+  return meaning == meanings.end() ? "" : meaning->second;
+}
+
+std::string other_jobs_text(const StopReply& reply) {
+  if (reply.other_count == 0) return "The worker has no other job of this kind.";
+  return fmt::format(
+      "The worker has {}. Any that outlasts the grace period is interrupted, and {}.",
+      counted(reply.other_count, "other job"),
+      reply.others_fail ? "fails because of --on-death fail"
+                        : "runs again without losing an attempt");
+}
+
+}  // namespace ql3::cli::oncall

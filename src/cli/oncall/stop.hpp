@@ -1,0 +1,57 @@
+// An operator's request to stop the worker of one attempt, with or without the extension.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/control/registration.hpp"
+#include "cli/oncall/jobs.hpp"
+#include "client/duration.hpp"
+
+namespace ql3::cli::oncall {
+
+inline constexpr Milliseconds default_stop_grace = std::chrono::seconds(25);
+inline constexpr Milliseconds stop_grace_max = std::chrono::hours(1);
+
+struct StopReply {
+  std::string result;
+  std::string worker = {};                   // its tag, host and process ID
+  std::vector<std::string> other_jobs = {};  // the first 100
+  std::int64_t other_count = 0;
+  bool others_fail = false;  // --on-death fail
+};
+
+class WorkerStop {
+ public:
+  // `job` needs only its kind, id and attempt.
+  WorkerStop(Connection& control, Job job);
+
+  // Changes nothing. The result is "eligible", or a rejection.
+  StopReply check();
+  // The result is "requested", or a rejection.
+  StopReply request(const std::string& reason, Milliseconds grace);
+  // REQUIRES: request() has succeeded.
+  std::string progress();
+
+ private:
+  StopReply submit(const std::string& reason, Milliseconds grace, bool dry_run);
+  std::string call_queue(const std::string& call, const std::string& reason);
+
+  Connection& control_;
+  Job job_;
+  std::string request_;
+  // Under ql3 watch only:
+  std::optional<Connection> queue_;
+  watch::SourceName source_;
+  std::optional<Row> attempt_;  // run_id and lost_at
+};
+
+// What a result means, for any but "eligible" and "requeued".
+std::string stop_result_text(const std::string& result);
+// What the stop does to the worker's other jobs, as a sentence.
+std::string other_jobs_text(const StopReply& reply);
+
+}  // namespace ql3::cli::oncall

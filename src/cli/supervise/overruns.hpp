@@ -1,0 +1,35 @@
+// Applies --max-runtime. The limit and its rules are in the database (queues/common/stops.sql).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "client/clock.hpp"
+
+namespace ql3::cli {
+
+class OverrunCheck {
+ public:
+  // Requests a stop if one is due, and returns the JSON text of the reply, if there is one.
+  using StopOverdue = std::function<std::string(const std::string& kind)>;
+
+  OverrunCheck(StopOverdue stop_overdue, Clock::Length interval)
+      : stop_overdue_(std::move(stop_overdue)), interval_(interval) {}
+
+  // A failure is logged, and never holds up recovery.
+  void run_if_due(const std::string& kind);
+
+ private:
+  struct KindState {
+    Clock::Time due;
+    std::string failure;
+  };
+
+  StopOverdue stop_overdue_;
+  Clock::Length interval_;
+  std::map<std::string, KindState> kinds_;
+};
+
+}  // namespace ql3::cli
