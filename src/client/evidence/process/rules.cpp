@@ -297,8 +297,9 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   const bool local = stated || may_be_same_host(normalized_host(worker.host), host.here.host);
   if (worker.host.empty() || worker.pid <= 0 || !worker.started_at) {
     ProbeAnswer answer = unverifiable_worker(
-        "the job has no recorded worker process: name the worker HOST:PID, or start it with "
-        "ql3 run (docs/queues.md#jobs-without-a-recorded-worker)");
+        "the job has no recorded worker process: name the worker HOST:PID, or let its connection "
+        "carry the tag of ql3 run, which some drivers drop "
+        "(docs/queues.md#jobs-without-a-recorded-worker)");
     if (!local) answer.host = worker.host;
     return answer;
   }
@@ -313,7 +314,8 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   if (!local) {
     return worker_out_of_reach(
         worker.host,
-        fmt::format("the worker is on {}: run a supervisor there, or start the worker with ql3 run",
+        fmt::format("the worker is on {}: run a supervisor there, or let its connection carry the "
+                    "tag of ql3 run",
                     worker.host));
   }
   const bool namespace_valid =
