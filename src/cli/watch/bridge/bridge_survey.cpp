@@ -48,8 +48,13 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
                               Source::batch_settings(from) + select_surveyed_jobs(with_holds)));
   // Only a mirrored job can be claimed already, or be waiting for a retry.
   std::map<std::pair<std::string, std::string>, Claimable> hints;
-  for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
-    for (const SurveyedJob& job : mirrored.second) hints[{job.id, job.lost_at}] = job.claimable;
+  try {
+    for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
+      for (const SurveyedJob& job : mirrored.second) hints[{job.id, job.lost_at}] = job.claimable;
+    }
+  } catch (const StoreError& error) {
+    // A pull that times out gets cheaper only after this survey has reported the live workers.
+    if (error.word() != "blind") throw;
   }
   for (auto& [worker, listed] : jobs) {
     for (SurveyedJob& job : listed) {
