@@ -15,8 +15,8 @@
 -- Index: ql3_locked (locked_at, id) WHERE locked_at IS NOT NULL
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run -- COMMAND", or add this option to run() or
--- runOnce(). It needs { EventEmitter } from "node:events" and os from "node:os".
+-- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or add this option to
+-- run() or runOnce(). It needs { EventEmitter } from "node:events" and os from "node:os".
 --   events: new EventEmitter().on("worker:create", ({ ctx, worker: { workerPool, workerId } }) =>
 --     workerPool._withPgClient((client) => client.query(
 --       `INSERT INTO @schema@.ql3_workers VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`,

@@ -22,7 +22,7 @@
 -- Worker identity: pg-boss 12.36 and later records it, if you leave application_name unset. With an
 -- older release, or with your own pool (option `db`), give pg-boss or that pool this option:
 --   application_name: `${os.hostname()}:${process.pid}`
--- Or start each worker with "ql3 run --tag-url DATABASE_URL -- COMMAND".
+-- Or start each worker with "ql3 run --no-freeze --tag-url DATABASE_URL -- COMMAND".
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
 -- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after

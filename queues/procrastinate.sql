@@ -14,7 +14,8 @@
 -- Retired: ql3_procrastinate_attempts_taken_at
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run -- COMMAND", or name its connections HOST:PID:
+-- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or name its connections
+-- HOST:PID:
 --   PsycopgConnector(kwargs={"application_name": f"{socket.gethostname()}:{os.getpid()}"})
 -- Build the name in the worker's process, after any fork. PostgreSQL cuts it at 63 bytes, so a host
 -- name of 63 bytes or more needs "ql3 run".
