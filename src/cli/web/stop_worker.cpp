@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/control/request.hpp"
 #include "cli/oncall/stop.hpp"
 #include "cli/web/values.hpp"
 
@@ -18,9 +19,12 @@ oncall::Job job_to_stop(const Fields& fields) {
   return parse_selection(fields.require("kind"), selected.front());
 }
 
-// Under ql3 watch, this also brings a healthy job into the control database.
+// Under ql3 watch, a healthy job can leave the mirror at any pull, unless a request names it.
 Values present_state(const Visit& visit, const oncall::Job& shown) {
-  const auto job = find_job(visit.connection, shown.kind, shown.id);
+  if (!watch::WatcherRequest(visit.connection, shown.kind, {shown.id}).wait()) {
+    throw HttpError(504, "ql3 watch could not look up this job in the queue.");
+  }
+  const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
   return job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
 }
 
