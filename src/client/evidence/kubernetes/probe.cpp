@@ -135,8 +135,8 @@ class PodCheck {
     const PodReference reference = pod_reference(worker);
     if (reference.text.empty() || reference.text.size() > reference_size_max) {
       return unusable(
-          "the row has no pod or host of a worker: name the worker after its host, or start it "
-          "with ql3 run");
+          "the row has no pod or host of a worker: name the worker after its host, or "
+          "let its connection carry the tag of ql3 run");
     }
     const std::string key = fmt::format("pod:{}", reference.text);
     std::vector<PodSighting>& known = sightings(key);

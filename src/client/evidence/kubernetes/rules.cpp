@@ -309,10 +309,10 @@ class PodCase {
         ruling_.sign = Sign::pod_running;
         return {Verdict::running, Why::none, reason_of(*alive), {}};
       }
-      return unverifiable_worker(fmt::format(
-          "{} matches a pod that runs and one that ended: record pod_uid, or start the worker with "
-          "ql3 run",
-          reference_.text));
+      return unverifiable_worker(
+          fmt::format("{} matches a pod that runs and one that ended: record pod_uid, or "
+                      "let the connection carry the tag of ql3 run",
+                      reference_.text));
     }
     const bool identified = ended != nullptr && ended->pod.unique && !unreadable_candidate_;
     for (const NamespaceFacts& space : namespaces_) {
@@ -335,16 +335,16 @@ class PodCase {
     }
     if (!ruling_.outdated.empty()) return no_answer("Kubernetes: waiting for a new list of pods");
     if (node_name_) {
-      return unverifiable_worker(fmt::format(
-          "{} is a node with hostNetwork pods: name the worker after its pod, or start it with "
-          "ql3 run",
-          reference_.text));
+      return unverifiable_worker(
+          fmt::format("{} is a node with hostNetwork pods: name the worker after its pod, or "
+                      "let its connection carry the tag of ql3 run",
+                      reference_.text));
     }
     if (ended != nullptr) return dead(*ended);
     return worker_out_of_reach(
         reference_.text,
         fmt::format("no pod was seen as {} when the job started: add its namespace to kubernetes:, "
-                    "run a supervisor on its host, or start it with ql3 run",
+                    "run a supervisor on its host, or let its connection carry the tag of ql3 run",
                     reference_.text));
   }
 

@@ -35,8 +35,8 @@ Finding judge_running_container(const Container& container, const JobTiming& job
     return {Is::alive, "runs"};
   }
   return {Is::unclear,
-          "restarted too close to the start of the job to tell which run took it: start the worker "
-          "with ql3 run"};
+          "restarted too close to the start of the job to tell which run took it: "
+          "let the connection carry the tag of ql3 run"};
 }
 
 Finding judge_container(const Container& container, const JobTiming& job) {
@@ -141,8 +141,8 @@ Finding judge_vanished(const Node& node, PodSighting& pod, UnixTime read_at, Dur
                    "node.kubernetes.io/out-of-service");
     case Node::State::deleted:
       return doubt(Is::unclear,
-                   "was deleted without reporting its exit: use ql3 requeue, and start "
-                   "workers with ql3 run");
+                   "was deleted without reporting its exit: use ql3 requeue. Only the lease of "
+                   "ql3 run recovers such a job automatically");
     case Node::State::forbidden:
       return doubt(Is::unclear, "cannot be read: grant get and list on nodes");
     case Node::State::unavailable: return doubt(Is::unavailable, "has not been read yet");

@@ -15,7 +15,7 @@ namespace ql3 {
 namespace {
 
 constexpr char process_identity_advice[] =
-    "use unique host names, or start the worker with ql3 run";
+    "use unique host names, or let the connection carry the tag of ql3 run";
 
 // A PID is practically never reused this quickly within one namespace. An imprecise `started_at`
 // is the more likely explanation.
@@ -305,9 +305,10 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   }
   // Clients are also named HOST:UNIX_TIME or HOST:RANDOM.
   if (worker.pid > pid_limit) {
-    ProbeAnswer answer = unverifiable_worker(
-        fmt::format("{} is too large for a PID: name the worker HOST:PID, or start it with ql3 run",
-                    worker.pid));
+    ProbeAnswer answer =
+        unverifiable_worker(fmt::format("{} is too large for a PID: name the worker HOST:PID, or "
+                                        "let its connection carry the tag of ql3 run",
+                                        worker.pid));
     if (!local) answer.host = worker.host;
     return answer;
   }
