@@ -83,11 +83,11 @@ BEGIN
 END $$;
 
 -- What a stop means for an attempt whose worker has died. The source must still list the attempt.
---   NULL      no stop concerns it
---   named     a request names it, and the death counts as usual
---   repeated  it has overrun --max-runtime before. A job that always hangs would otherwise stop
---             one worker for each of its attempts.
---   spared    its worker was stopped because of another job
+-- NULL: no stop concerns it.
+-- named: a request names it, and the death counts as usual.
+-- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
+-- worker for each of its attempts.
+-- spared: its worker was stopped because of another job.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_effect(
   judged_id text, judged_run text, judged_lost_at timestamptz)
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
