@@ -174,6 +174,7 @@ DECLARE
   job record;
   stop text;
   death record;
+  fate text;
 BEGIN
   SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
          job_queue_id::bigint, locked_by::text
@@ -212,10 +213,10 @@ BEGIN
   IF stop IS NOT NULL OR death.failed THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
   END IF;
-  -- For the supervisor's log.
-  RAISE INFO 'job %: %', judged_id, CASE WHEN death.failed THEN 'failed'
-    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
-    USING ERRCODE = 'QL001';
+  fate := CASE WHEN death.failed THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+  @report_fate@;
   RETURN true;
 END $$;
 

@@ -111,6 +111,7 @@ DECLARE
   stop text;
   death record;
   exponent integer;
+  fate text;
 BEGIN
   UPDATE @table@
      SET errors = array_append(errors, jsonb_build_object(
@@ -146,10 +147,10 @@ BEGIN
   IF stop IS NOT NULL OR death.failed THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
   END IF;
-  -- For the supervisor's log.
-  RAISE INFO 'job %: %', judged_id, CASE WHEN death.failed THEN 'failed'
-    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
-    USING ERRCODE = 'QL001';
+  fate := CASE WHEN death.failed THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+  @report_fate@;
   RETURN true;
 END $$;
 

@@ -243,6 +243,7 @@ DECLARE
   death record;
   backoff double precision;
   retry_at timestamptz := now();
+  fate text;
 BEGIN
   SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean,
          retry_delay::integer, retry_delay_max::integer, heartbeat_on::timestamptz,
@@ -294,9 +295,8 @@ BEGIN
       IF stop IS NOT NULL THEN
         PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, true);
       END IF;
-      -- For the supervisor's log.
-      RAISE INFO 'job %: %', judged_id, CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END
-        USING ERRCODE = 'QL001';
+      fate := CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END;
+      @report_fate@;
       RETURN true;
     EXCEPTION WHEN unique_violation THEN
       NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
@@ -312,7 +312,8 @@ BEGIN
   RETURNING to_jsonb(j.*) INTO failed_job;
   PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
   PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, false);
-  RAISE INFO 'job %: %', judged_id, 'failed' USING ERRCODE = 'QL001';
+  fate := 'failed';
+  @report_fate@;
   RETURN true;
 END $$;
 

@@ -161,6 +161,7 @@ DECLARE
   must_fail boolean;
   retry_at timestamptz := now();
   wake_up text;
+  fate text;
 BEGIN
   SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text,
          abort_requested::boolean
@@ -215,10 +216,10 @@ BEGIN
     END IF;
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
-  -- For the supervisor's log.
-  RAISE INFO 'job %: %', judged_id, CASE WHEN must_fail THEN 'failed'
-    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
-    USING ERRCODE = 'QL001';
+  fate := CASE WHEN must_fail THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+  @report_fate@;
   RETURN true;
 END $$;
 

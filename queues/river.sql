@@ -109,6 +109,7 @@ DECLARE
   job record;
   stop text;
   death @home@.@prefix@_deaths;
+  fate text;
 BEGIN
   SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
          scheduled_at::timestamptz, finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
@@ -170,10 +171,12 @@ BEGIN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
                                          job.finalized_at IS NULL);
   END IF;
-  -- For the supervisor's log.
-  RAISE INFO 'job %: %', judged_id, CASE job.state WHEN 'available' THEN 'requeued'
-    WHEN 'retryable' THEN 'delayed' WHEN 'cancelled' THEN 'cancelled' ELSE 'failed' END
-    USING ERRCODE = 'QL001';
+  fate := CASE job.state
+            WHEN 'available' THEN 'requeued'
+            WHEN 'retryable' THEN 'delayed'
+            WHEN 'cancelled' THEN 'cancelled'
+            ELSE 'failed' END;
+  @report_fate@;
   RETURN true;
 END $$;
 

@@ -158,6 +158,7 @@ DECLARE
   stop text;
   death record;
   app_now timestamp;
+  fate text;
 BEGIN
   stop := @stop_effect@;
   DELETE FROM @table@ AS c
@@ -173,10 +174,10 @@ BEGIN
   SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
     FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
   death := @home@.@prefix@_count_death(judged_id, false, stop);
-  -- For the supervisor's log.
-  RAISE INFO 'job %: %', judged_id, CASE WHEN death.failed THEN 'failed'
-    WHEN death.deaths > 1 THEN 'delayed' ELSE 'requeued' END
-    USING ERRCODE = 'QL001';
+  fate := CASE WHEN death.failed THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+  @report_fate@;
   IF stop IS NOT NULL OR death.failed THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
   END IF;

@@ -56,3 +56,13 @@ false
 -- Define: stop_effect
 CASE WHEN current_setting('@cache@_stops', true) IS DISTINCT FROM 'none'
                THEN @home@.@prefix@_stop_effect(judged_id, judged_run, judged_lost_at) END
+
+-- For a transition: tells the supervisor's log the variable `fate`. Each notice costs a system call
+-- on both sides, so one notice covers all the requeued jobs of a batch.
+-- Define: report_fate
+IF fate <> 'requeued' THEN
+    RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
+  ELSIF current_setting('@cache@_reported', true) IS DISTINCT FROM 'on' THEN
+    PERFORM set_config('@cache@_reported', 'on', true);
+    RAISE INFO 'kind %: requeued', @settings@::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+  END IF

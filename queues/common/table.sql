@@ -444,6 +444,7 @@ DECLARE
   death record;
   must_fail boolean;
   job record;
+  fate text;
 BEGIN
   -- The lock waits for an uncommitted takeover, whose record the next statement then sees.
   SELECT a.keys, a.deaths INTO ql3_keys, ql3_deaths FROM (@attempts@) AS a
@@ -494,8 +495,8 @@ BEGIN
   IF stop IS NOT NULL OR must_fail THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
-  RAISE INFO 'job %: %', judged_id, CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END
-    USING ERRCODE = 'QL001';
+  fate := CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
+  @report_fate@;
   RETURN true;
 END $$;
 

@@ -32,23 +32,31 @@ ConnectionOptions FateNotices::collect_from(ConnectionOptions options) {
 }
 
 void FateNotices::add(std::string_view message) {
-  constexpr std::string_view prefix = "job ";
+  const std::size_t space = message.find(' ');
   const std::size_t colon = message.rfind(": ");
-  if (!message.starts_with(prefix) || colon == std::string_view::npos) return;
-  const std::string id(message.substr(prefix.size(), colon - prefix.size()));
+  if (colon == std::string_view::npos || space > colon) return;
+  const std::string_view subject = message.substr(0, space);
+  const std::string name(message.substr(space + 1, colon - space - 1));
+  const JobFate fate = parse_job_fate(message.substr(colon + 2));
   const std::lock_guard lock(mutex_);
-  fates_[id].push_back(parse_job_fate(message.substr(colon + 2)));
+  if (subject == "job") fates_[name].push_back(fate);
+  if (subject == "kind") defaults_[name] = fate;
 }
 
 void FateNotices::clear() {
   const std::lock_guard lock(mutex_);
   fates_.clear();
+  defaults_.clear();
 }
 
-JobFate FateNotices::fate_of(const std::string& id, std::size_t namesakes) const {
+JobFate FateNotices::fate_of(const std::string& kind, const std::string& id,
+                             std::size_t namesakes) const {
   const std::lock_guard lock(mutex_);
   const auto found = fates_.find(id);
-  if (found == fates_.end()) return JobFate::unreported;
+  if (found == fates_.end()) {
+    const auto usual = defaults_.find(kind);
+    return usual == defaults_.end() ? JobFate::unreported : usual->second;
+  }
   const std::vector<JobFate>& fates = found->second;
   if (namesakes == 1) return fates.back();
   const bool agree =

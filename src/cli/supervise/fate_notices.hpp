@@ -1,5 +1,6 @@
 // A transition returns only whether it changed the job. It can report how in a notice:
 //   RAISE INFO 'job %: requeued', id USING ERRCODE = 'QL001';
+// A preset says 'kind %: requeued' once, for all jobs of the batch that get no notice of their own.
 #pragma once
 
 #include <cstddef>
@@ -22,14 +23,15 @@ class FateNotices {
 
   void clear();
 
-  // A notice names no kind. `namesakes` is the number of jobs in the batch that have this id.
-  JobFate fate_of(const std::string& id, std::size_t namesakes) const;
+  // A job's notice names no kind. `namesakes` is the number of jobs in the batch with this id.
+  JobFate fate_of(const std::string& kind, const std::string& id, std::size_t namesakes) const;
 
  private:
   void add(std::string_view message);
 
   mutable std::mutex mutex_;
   std::map<std::string, std::vector<JobFate>> fates_;  // by id
+  std::map<std::string, JobFate> defaults_;            // by kind
 };
 
 }  // namespace ql3::cli

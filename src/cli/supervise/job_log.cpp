@@ -24,7 +24,7 @@ std::vector<Concluded> JobLog::conclude_page(const Holder& holder,
     const Held& job = conclusion.held;
     JobFacts& facts = jobs_[{job.kind, job.id}];
     facts.evidence = conclusion.evidence;
-    facts.fate = notices_.fate_of(job.id, namesakes[job.id]);
+    facts.fate = notices_.fate_of(job.kind, job.id, namesakes[job.id]);
   }
   return results;
 }
