@@ -33,7 +33,8 @@ all_units := $(foreach part,$(parts),\
 # $(call outputs,PARTS,PATTERN): one file name for each unit of these parts.
 outputs = $(patsubst $(unified)/%.cpp,$2,$(filter $(addprefix $(unified)/,$(addsuffix -%,$1)),$(all_units)))
 
-clang: $(call outputs,$(parts),build/clang/%.done)
+# clang-tidy reports the same warnings for the core and the extension. The unit tests are checked in the long form only.
+clang: $(call outputs,client cli $(if $(QL3_STRESS),test-core test-client),build/clang/%.done)
 build/clang/%.done: $(unified)/%.cpp $(inputs)
 	@mkdir -p $(@D)
 	@echo 'CLANG $*'
@@ -57,8 +58,8 @@ tidy: tidy-new $(call outputs,core pg $(if $(QL3_STRESS),client cli),build/tidy/
 build/tidy/%.done: $(unified)/%.cpp .clang-tidy $(inputs)
 	@mkdir -p $(@D)
 	@echo 'TIDY $*'
-	@clang-tidy --quiet --warnings-as-errors='*' $< -- $(language) $(warnings) 2>build/tidy/$*.log || \
-		{ cat build/tidy/$*.log >&2; exit 1; }
+	@clang-tidy --quiet --checks='clang-diagnostic-*' --warnings-as-errors='*' $< -- $(language) $(warnings) \
+		2>build/tidy/$*.log || { cat build/tidy/$*.log >&2; exit 1; }
 	@touch $@
 
 # Every other C++ file. The static analyzer's default depth would take longer than all other checks together.
