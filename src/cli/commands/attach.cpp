@@ -1,6 +1,7 @@
 // ql3 attach and ql3 detach.
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,9 @@ struct AttachOptions {
   bool allow_slow = false;
   presets::AttachRequest queue;
   Consent consent;
+  // The first option that was given for a relation, and the first for a preset or table.
+  std::string for_relation;
+  std::string for_queue;
 };
 
 struct DetachOptions {
@@ -184,11 +188,14 @@ void add_relation_options(CLI::App& app, AttachOptions& into) {
   app.add_flag("--allow-slow", into.allow_slow, "accept a source without an index on lost_at");
 }
 
-// The first of `options` that is on the command line, or null.
-const CLI::Option* first_given(const std::vector<CLI::Option*>& options) {
-  const auto found =
-      std::ranges::find_if(options, [](const CLI::Option* each) { return each->count() > 0; });
-  return found == options.end() ? nullptr : *found;
+// Stores the name of the first of `options` that is on the command line. The options themselves are
+// freed before the command runs.
+void note_first_given(std::span<CLI::Option* const> options, std::string& into) {
+  for (CLI::Option* const option : options) {
+    option->each([option, &into](const std::string&) {
+      if (into.empty()) into = option->get_name();
+    });
+  }
 }
 
 Run declare_attach(CLI::App& app) {
@@ -197,25 +204,25 @@ Run declare_attach(CLI::App& app) {
   const std::vector<CLI::Option*> of_relation = app.get_options();
   add_preset_options(app, options->queue);
   presets::add_queue_options(app, options->queue);
-  std::vector<CLI::Option*> of_queue = app.get_options();
-  of_queue.erase(of_queue.begin(), of_queue.begin() + std::ssize(of_relation));
+  const std::vector<CLI::Option*> of_both = app.get_options();
+  note_first_given(of_relation, options->for_relation);
+  note_first_given(std::span(of_both).subspan(of_relation.size()), options->for_queue);
   app.footer(
       "Examples:\n  ql3 attach --preset river --schema jobs\n"
       "  ql3 attach --table jobs --running \"status = 'running'\" --requeue \"status = 'queued'\"");
   add_consent_options(app, options->consent);
   add_database_options(app, options->database);
-  return [options, of_relation, of_queue] {
+  return [options] {
     const presets::AttachRequest& queue = options->queue;
-    const CLI::Option* const for_queue = first_given(of_queue);
-    if (for_queue == nullptr) return attach_relation(*options);
-    const CLI::Option* const for_relation = first_given(of_relation);
+    if (options->for_queue.empty()) return attach_relation(*options);
+    const bool has_relation = !options->for_relation.empty();
     const bool is_named = !queue.preset.empty() || !queue.table.name.empty();
-    if (!is_named && (queue.kind.empty() || for_relation != nullptr)) {
-      throw CLI::RequiresError(for_queue->get_name(), "--preset or --table");
+    if (!is_named && (queue.kind.empty() || has_relation)) {
+      throw CLI::RequiresError(options->for_queue, "--preset or --table");
     }
-    if (for_relation != nullptr) {
+    if (has_relation) {
       throw CLI::ExcludesError(queue.preset.empty() ? "--table" : "--preset",
-                               for_relation->get_name());
+                               options->for_relation);
     }
     presets::attach_preset(options->database, queue, options->consent);
     return static_cast<int>(done);
