@@ -61,6 +61,10 @@ deps-check: deps ## install what `make check` needs: test/deps.txt
 deps-lint: deps-check ## install the formatter and the linters: test/deps-lint.txt
 	@tools/install-deps test/deps-lint.txt
 
+deps-packages: deps ## install what `make packages` needs: packaging/deps.txt, and the compiler for ARCH
+	@tools/install-deps packaging/deps.txt
+	@tools/install-deps packaging/deps-$(or $(ARCH),$(shell uname -m)).txt
+
 deps-world: deps-lint ## install what all other tests need: test/deps-world.txt, and npm packages under build/
 	@tools/install-deps test/deps-world.txt
 	@test/tools/install-node-modules build/node examples/node
@@ -128,8 +132,9 @@ check: deps-check ## run the quick tests: static, unit, regress, isolation, quic
 	@test/run static unit regress isolation quick
 
 check-world: deps-world ## run all tests, as CI does
+	+@$(again) deps-packages
 	+@$(again) $(parallel) pgroot units tools
-	@test/run static unit regress isolation t lint sanitize
+	@test/run static unit regress isolation t lint sanitize portable
 
 check-static: pgroot ## static checks of sources and exported symbols
 check-lint: deps-lint ## clang, clang-tidy, cppcheck, ruff, mypy, shellcheck and actionlint
@@ -165,13 +170,21 @@ check-installed: ## regression, isolation, documentation and switchover demo aga
 check-package: dist ## Debian packages of HEAD in clean chroots: build, rebuild, lintian, install, use, upgrade, purge
 	@test/package/run
 
+check-portable: deps-world ## the files of `make packages`: install them, recover jobs, and run the regression suite
+	+@$(again) $(parallel) pgroot tools
+	+@$(again) packages
+	@test/run portable
+
 version = $(shell sed -nE "s/^default_version *= *'(.*)'/\1/p" ql3.control)
 dist: ## archive HEAD for PGXN: build/ql3-VERSION.zip
 	@mkdir -p build
 	@TZ=UTC git archive --format=zip -9 --prefix='ql3-$(version)/' -o 'build/ql3-$(version).zip' HEAD
 	@echo 'build/ql3-$(version).zip'
 
-bundle: client plain-server-copy ## build/ql3-bundle.tar.gz: the CLI and a private server, for hosts without PostgreSQL
+packages: deps-packages ## build/packages: the static CLI, a tarball, wheels and npm packages (ARCH=aarch64 for arm64)
+	+@JOBS='$(JOBS)' packaging/build
+
+bundle: client plain-server-copy ## build/ql3-bundle.tar.gz: the CLI with this machine's libraries and PostgreSQL version
 	@tools/make-bundle build build/ql3-bundle.tar.gz
 
 release: ## set the version, test it, and print the remaining steps (VERSION=1.2.3)
@@ -196,6 +209,7 @@ bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, 
 BENCHMARKS ?=
 bench-standalone: deps-world ## only test/bench/standalone/*, compared with the previous release (BENCHMARKS="NAME ...")
 	+@$(again) $(parallel) pgroot tools
+	+@$(again) packages
 	@PG_CONFIG='$(PG_CONFIG)' test/bench/run-standalone $(BENCHMARKS)
 
 # Not in `make check-world`, which replays each target's corpus with the compiler at hand. SECONDS is for each target.
@@ -214,5 +228,5 @@ help: ## this list
 
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
-	have-server uninstall uninstall-extension uninstall-client deps-lint deps-world installcheck check-debian bench-standalone \
-	check-matrix check-installed check-package dist bundle release bench fuzz tools clean help
+	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
+	check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help

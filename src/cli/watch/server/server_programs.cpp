@@ -25,17 +25,24 @@ namespace ql3::cli::watch {
 
 namespace {
 
+#ifdef QL3_STATIC
+constexpr bool static_build = true;
+#else
+constexpr bool static_build = false;
+#endif
+
 std::vector<std::filesystem::path> server_program_candidates() {
   const auto prefix = std::filesystem::read_symlink("/proc/self/exe").parent_path().parent_path();
-  // A bundle and a build tree have their own copy.
-  std::vector<std::filesystem::path> found = {prefix / "pgroot/bin"};
+  std::vector<std::filesystem::path> found;
   std::error_code ignored;
   for (const char* parent : {"/usr/lib/postgresql", "/usr"}) {
     for (const auto& entry : std::filesystem::directory_iterator(parent, ignored)) {
       found.push_back(entry.path() / "bin");
     }
   }
-  std::sort(found.rbegin(), found.rend() - 1);  // the newest version first
+  std::sort(found.rbegin(), found.rend());  // the newest version first
+  // The tarball, the npm package and a build tree have their own copy, and so has the wheel.
+  found.insert(found.begin(), {prefix / "pgroot/bin", prefix / "lib/ql3/pgroot/bin"});
   for (const std::filesystem::path program : program_paths("postgres")) {
     found.push_back(program.parent_path());
   }
@@ -45,6 +52,14 @@ std::vector<std::filesystem::path> server_program_candidates() {
                                has("../lib64/pgsql/ql3.so"));
   });
   return found;
+}
+
+constexpr const char* without_glibc =
+    ": it needs glibc, which this system lacks; use a glibc-based image, or pass --control";
+
+bool has_glibc_loader() {
+  return access("/lib64/ld-linux-x86-64.so.2", F_OK) == 0 ||
+         access("/lib/ld-linux-aarch64.so.1", F_OK) == 0 || !static_build;
 }
 
 // Empty if the server's account cannot run the program.
@@ -87,18 +102,20 @@ std::filesystem::path find_server_programs(const std::string& major) {
   }
   if (!other.empty()) return other;
   if (!candidates.empty()) {
-    throw std::invalid_argument("user " + std::to_string(server_account().user) + " cannot run " +
-                                (candidates.front() / "postgres").string());
+    throw std::invalid_argument(fmt::format("user {} cannot run {}{}", server_account().user,
+                                            (candidates.front() / "postgres").string(),
+                                            has_glibc_loader() ? "" : without_glibc));
   }
   throw StoreError(
       StoreCode::not_ready,
       "found no PostgreSQL installation with the ql3 extension for the private server; "
-      "use the ql3 bundle, set QL3_POSTGRES_BIN, or pass --control");
+      "use the ql3 tarball or bundle, set QL3_POSTGRES_BIN, or pass --control");
 }
 
 std::vector<std::string> passwd_substitute(const std::filesystem::path& state) {
   const ServerAccount account = server_account();
-  if (getpwuid(account.user) != nullptr) return {};
+  // The server that comes with the static CLI needs no entry (packaging/parts/server).
+  if (static_build || getpwuid(account.user) != nullptr) return {};
   // A bundle's programs all find its copy.
   constexpr const char* library = "libnss_wrapper.so";
   void* const loaded = dlopen(library, RTLD_LAZY | RTLD_LOCAL);
