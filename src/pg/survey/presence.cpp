@@ -1,4 +1,5 @@
 // ql3_heartbeat and ql3_report_workers: which supervisors run, and what they last found.
+#include "core/evidence_sql.hpp"
 #include "pg/server/locks.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
@@ -14,16 +15,7 @@ constinit statement write_heartbeat{R"sql(
       ON CONFLICT (kind, owner) DO UPDATE SET probe = $3, place = $4, stopped = $5, seen_at = clock_timestamp()
 )sql", TEXTOID, TEXTOID, TEXTOID, TEXTOID, BOOLOID};
 
-// A paused supervisor sends no heartbeat, but keeps its session, which is named after it. A clean stop gets no
-// shortcut: the workers beside that supervisor may still be finishing their jobs.
-constinit statement occupied_places{R"sql(
-  SELECT DISTINCT p.place FROM ql3.supervisor_presence AS p
-   WHERE p.kind = $1 AND p.place IS NOT NULL
-     AND (greatest(p.seen_at, p.checked_at, pg_postmaster_start_time()) > clock_timestamp() - interval '15 s'
-          OR 'ql3 heartbeat ' || right(p.owner, 24) IN (
-               SELECT split_part(a.application_name, ' - ', 1) FROM pg_stat_get_activity(NULL) AS a))
-)sql",
-                                    TEXTOID};
+constinit statement occupied_places{evidence_sql::occupied_places, TEXTOID};
 
 constinit statement prune_supervisors{R"sql(
   WITH gone AS (

@@ -1,4 +1,5 @@
 // ql3_sightings and ql3_record_sightings: where workers were seen alive. The probes define the content.
+#include "core/evidence_sql.hpp"
 #include "pg/server/locks.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
@@ -8,47 +9,11 @@ namespace ql3::pg {
 
 namespace {
 
-constinit statement select_sightings{R"sql(
-  SELECT s.name, s.place, s.facts FROM ql3.worker_sightings AS s
-   WHERE s.kind = $1 AND s.name = ANY ($2) ORDER BY s.name, s.seen_at, s.place
-)sql",
-                                     TEXTOID, TEXTARRAYOID};
-
-constinit statement write_sightings{R"sql(
-  INSERT INTO ql3.worker_sightings AS s (kind, name, place, facts, seen_at, used_at)
-  SELECT $1, n.name, n.place, n.facts, clock_timestamp(), clock_timestamp()
-    FROM (SELECT DISTINCT ON (u.name, u.place) u.*
-            FROM unnest($2, $3, $4) WITH ORDINALITY AS u (name, place, facts, nth)
-           ORDER BY u.name, u.place, u.nth DESC) AS n
-   ORDER BY n.nth
-      ON CONFLICT (kind, name, place) DO UPDATE SET facts = excluded.facts, used_at = excluded.used_at
-   WHERE s.facts <> excluded.facts
-)sql",
-                                    TEXTOID, TEXTARRAYOID, TEXTARRAYOID, TEXTARRAYOID};
-
-// A container that restarts under one name adds a place each time, and the name stays in use.
-constinit statement trim_sightings{R"sql(
-  DELETE FROM ql3.worker_sightings WHERE ctid = ANY (ARRAY(
-    SELECT old_place.ctid FROM unnest($2) AS n (name) CROSS JOIN LATERAL (
-      SELECT s.ctid FROM ql3.worker_sightings AS s
-       WHERE s.kind = $1 AND s.name = n.name ORDER BY s.seen_at DESC OFFSET 256) AS old_place))
-)sql",
-                                   TEXTOID, TEXTARRAYOID};
-
-constinit statement touch_sightings{R"sql(
-  UPDATE ql3.worker_sightings SET used_at = clock_timestamp()
-   WHERE kind = $1 AND name = ANY ($2) AND used_at < clock_timestamp() - interval '1 day'
-)sql",
-                                    TEXTOID, TEXTARRAYOID};
-
-// Each call removes more than it can add.
-constinit statement prune_sightings{R"sql(
-  DELETE FROM ql3.worker_sightings WHERE ctid = ANY (ARRAY(
-    SELECT s.ctid FROM ql3.worker_sightings AS s
-     WHERE s.kind = $1 AND s.used_at < statement_timestamp() - interval '7 days'
-     ORDER BY s.used_at LIMIT 1000 + cardinality($2)))
-)sql",
-                                    TEXTOID, TEXTARRAYOID};
+constinit statement select_sightings{evidence_sql::select_sightings, TEXTOID, TEXTARRAYOID};
+constinit statement write_sightings{evidence_sql::write_sightings, TEXTOID, TEXTARRAYOID, TEXTARRAYOID, TEXTARRAYOID};
+constinit statement trim_sightings{evidence_sql::trim_sightings, TEXTOID, TEXTARRAYOID};
+constinit statement touch_sightings{evidence_sql::touch_sightings, TEXTOID, TEXTARRAYOID};
+constinit statement prune_sightings{evidence_sql::prune_sightings, TEXTOID, TEXTARRAYOID};
 
 Datum sql_sightings(FunctionCallInfo fcinfo) {
   arguments const given(fcinfo);

@@ -25,6 +25,7 @@ CREATE TABLE IF NOT EXISTS @home@.ql3_watch_sightings (
   used_at timestamptz NOT NULL DEFAULT now(),
   PRIMARY KEY (kind, name, place)
 );
+CREATE INDEX IF NOT EXISTS ql3_watch_sightings_used ON @home@.ql3_watch_sightings (used_at);
 
 CREATE TABLE IF NOT EXISTS @home@.ql3_watch_presence (
   kind    text REFERENCES @home@.ql3_watch_sources ON DELETE CASCADE,

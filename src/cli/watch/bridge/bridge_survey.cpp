@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/bridge.hpp"
+#include "cli/watch/bridge/shared_evidence.hpp"
 #include "client/survey/rows.hpp"
 
 namespace ql3::cli::watch {
@@ -75,50 +75,22 @@ SightingsByName Bridge::read_sightings(const std::string& kind,
                                        std::span<const std::string> names) {
   const Source& source = sources_.at(kind);
   if (auto early = side_reads_.take_sightings(kind, names)) return std::move(*early);
-  SightingsByName found = read_sighting_rows(queue_.call(source, source.sightings_query(names)));
+  SightingsByName found = read_sighting_rows(queue_.call(source, sightings_query(source, names)));
   side_reads_.note_names(kind, names);
   return found;
 }
 
 void Bridge::record_sightings(const std::string& kind, const SightingsByName& sightings,
                               std::span<const std::string> used_names) {
-  const auto [names, places, facts] = SightingColumns(sightings);
+  const Source& source = sources_.at(kind);
   side_reads_.forget();
-  queue_.call(sources_.at(kind),
-              fmt::format(R"(
-      SET LOCAL lock_timeout = '2s';
-      SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch sightings', 0));
-      INSERT INTO {0} SELECT '{1}', * FROM unnest({2}::text[], {3}::text[], {4}::text[])
-          ON CONFLICT (kind, name, place) DO UPDATE SET facts = excluded.facts, used_at = now();
-      DELETE FROM {0} WHERE ctid = ANY (ARRAY(
-        SELECT oldest.ctid FROM unnest({2}::text[]) AS recorded, LATERAL (
-          SELECT ctid FROM {0} WHERE kind = '{1}' AND name = recorded
-           ORDER BY seen_at DESC OFFSET 256) AS oldest));
-      UPDATE {0} SET used_at = now()
-       WHERE kind = '{1}' AND name = ANY ({5}::text[]) AND used_at < now() - interval '1 day';
-      DELETE FROM {0} WHERE {6} AND kind = '{1}' AND used_at < now() - interval '7 days')",
-                          sources_.at(kind).schema + ".ql3_watch_sightings", kind,
-                          array_literal(names), array_literal(places), array_literal(facts),
-                          array_literal(used_names), !used_names.empty()));
+  queue_.call(source, record_sightings_script(source, sightings, used_names));
 }
 
 std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
   if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
-  // A frozen watcher sends no heartbeat, but keeps its session, which is named after it.
-  const Result rows = heartbeats_->call(
-      sources_.at(duty.kind),
-      fmt::format(R"(
-      INSERT INTO {0} VALUES ('{1}', {2}, {3})
-          ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
-      DELETE FROM {0} WHERE ctid = ANY (ARRAY(
-        SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED));
-      SELECT DISTINCT place FROM {0}
-       WHERE kind = '{1}'
-         AND (greatest(seen_at, pg_postmaster_start_time()) > now() - interval '15 s'
-              OR 'ql3 heartbeat ' || right(owner, 24) IN (
-                   SELECT split_part(application_name, ' - ', 1) FROM pg_stat_activity)))",
-                  sources_.at(duty.kind).schema + ".ql3_watch_presence", duty.kind,
-                  presets::sql_literal(owner), presets::sql_literal(duty.place)));
+  const Source& source = sources_.at(duty.kind);
+  const Result rows = heartbeats_->call(source, heartbeat_script(source, owner, duty.place));
   std::vector<std::string> places;
   places.reserve(rows.rows());
   for (int row = 0; row < rows.rows(); ++row) places.emplace_back(rows.text(row, 0));

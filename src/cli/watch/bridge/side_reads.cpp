@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/watch/bridge/shared_evidence.hpp"
 #include "client/survey/pg_store.hpp"
 
 namespace ql3::cli::watch {
@@ -36,7 +37,7 @@ Parameter SideReads::call(Remote& queue, const Source& source, const std::string
   read.time = measure_database_time([&](const char* clock) {
     Result row = queue.call(
         source, fmt::format("SELECT ({}), (SELECT json_agg(seen) FROM ({}) AS seen), ({})", clock,
-                            source.sightings_query(read.names), query));
+                            sightings_query(source, read.names), query));
     sightings = row.optional_text(0, 1);
     value = row.optional_text(0, 2);
     return row;

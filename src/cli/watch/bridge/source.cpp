@@ -13,9 +13,13 @@ namespace ql3::cli::watch {
 
 namespace {
 
-// The extension skips other rows too.
+// The extension skips other rows too. The planner expects one row in 200 to pass a plain BETWEEN,
+// and would then join and sort the whole source to find the first batch.
 std::string usable_job_condition() {
-  return fmt::format("s.lost_at IS NOT NULL AND octet_length(s.id::text) BETWEEN 1 AND {}", id_max);
+  return fmt::format(
+      "s.lost_at IS NOT NULL"
+      " AND CASE WHEN octet_length(s.id::text) BETWEEN 1 AND {} THEN true END IS NOT NULL",
+      id_max);
 }
 
 std::string select_batch(const Source& source, const std::string& columns,
@@ -89,13 +93,6 @@ std::string Source::jobs_query(const SurveyPosition& from,
       "WITH wanted (workers) AS (SELECT {}::text[]) {}", array_literal(workers),
       on_batch(jobs_of_batch(grouping.key, grouping.group_by, "(TABLE wanted)::text[]"), *this,
                from));
-}
-
-std::string Source::sightings_query(std::span<const std::string> names) const {
-  return fmt::format(
-      "SELECT name, place, facts FROM {}.ql3_watch_sightings"
-      " WHERE kind = '{}' AND name = ANY ({}::text[]) ORDER BY name, seen_at, place",
-      schema, kind, array_literal(names));
 }
 
 std::string Source::batch_tables(const SurveyPosition& from) const {

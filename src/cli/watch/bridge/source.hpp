@@ -32,8 +32,6 @@ struct Source : SourceName {
   // These return what ql3_survey and ql3_survey_jobs would, except for the column claim.
   std::string workers_query(const SurveyPosition& from) const;
   std::string jobs_query(const SurveyPosition& from, std::span<const std::string> workers) const;
-  // The same for ql3_sightings.
-  std::string sightings_query(std::span<const std::string> names) const;
   // The WITH queries that by_worker() and next_position read.
   std::string batch_tables(const SurveyPosition& from) const;
   // A query with a row per worker of the batch: its key `worker`, exactly as ql3_survey builds it,

@@ -1,0 +1,89 @@
+#include "cli/watch/bridge/shared_evidence.hpp"
+
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "cli/presets/quoting.hpp"
+#include "cli/watch/bridge/remote.hpp"
+#include "client/survey/rows.hpp"
+#include "core/evidence_sql.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+// Replaces the extension's table, and the parameters $1 to $9. What is inserted is not read again.
+std::string adapt_statement(std::string_view statement, std::string_view table,
+                            const std::string& replacement,
+                            const std::vector<std::string>& parameters) {
+  std::string adapted;
+  while (!statement.empty()) {
+    std::size_t consumed = 1;
+    if (statement.starts_with(table)) {
+      adapted += replacement;
+      consumed = table.size();
+    } else if (statement.front() == '$') {
+      adapted += parameters.at(static_cast<std::size_t>(statement.at(1) - '1'));
+      consumed = 2;
+    } else {
+      adapted += statement.front();
+    }
+    statement.remove_prefix(consumed);
+  }
+  return adapted;
+}
+
+std::string kind_literal(const SourceName& source) {
+  return presets::sql_literal(source.kind) + "::text";
+}
+
+std::string on_sightings(std::string_view statement, const SourceName& source,
+                         const std::vector<std::span<const std::string>>& arrays) {
+  std::vector<std::string> parameters = {kind_literal(source)};
+  for (const std::span<const std::string> array : arrays) {
+    parameters.push_back(array_literal(array) + "::text[]");
+  }
+  return adapt_statement(statement, evidence_sql::sightings_table,
+                         source.schema + ".ql3_watch_sightings", parameters);
+}
+
+}  // namespace
+
+std::string sightings_query(const SourceName& source, std::span<const std::string> names) {
+  return on_sightings(evidence_sql::select_sightings, source, {names});
+}
+
+std::string record_sightings_script(const SourceName& source, const SightingsByName& sightings,
+                                    std::span<const std::string> used_names) {
+  const auto [names, places, facts] = SightingColumns(sightings);
+  // Watchers write the same rows in different orders; taking turns rules out a deadlock.
+  return fmt::format(
+      "SET LOCAL lock_timeout = '2s';"
+      "SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch sightings', 0)); {}; {}; {}; {}",
+      on_sightings(evidence_sql::write_sightings, source, {names, places, facts}),
+      on_sightings(evidence_sql::trim_sightings, source, {names}),
+      on_sightings(evidence_sql::touch_sightings, source, {used_names}),
+      on_sightings(evidence_sql::prune_sightings, source, {names}));
+}
+
+std::string heartbeat_script(const SourceName& source, const std::string& owner,
+                             const std::string& place) {
+  const std::string table = source.schema + ".ql3_watch_presence";
+  // Unlike the extension's table, this one has no results: those are in ql3_watch_reports.
+  const std::string occupied_places =
+      adapt_statement(evidence_sql::occupied_places, evidence_sql::presence_table,
+                      fmt::format("(SELECT *, NULL::timestamptz AS checked_at FROM {})", table),
+                      {kind_literal(source)});
+  return fmt::format(R"(
+      INSERT INTO {0} VALUES ({1}, {2}, {3})
+          ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
+      DELETE FROM {0} WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED));
+      {4})",
+                     table, kind_literal(source), presets::sql_literal(owner),
+                     presets::sql_literal(place), occupied_places);
+}
+
+}  // namespace ql3::cli::watch
