@@ -96,7 +96,11 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
                          !supervising.once && !supervising.until_converged, server.has_value()};
   Findings findings;
   FateNotices notices;
-  Bridge bridge(notices.collect_from(queue), control, sources, self.name, findings);
+  // A private server may lose its latest claims, as it may lose its disk: the queue's database
+  // fences and logs each requeue. The actions of operators use other connections.
+  ConnectionOptions claims = control;
+  if (server) claims.dsn += " options='-c synchronous_commit=off'";
+  Bridge bridge(notices.collect_from(queue), claims, sources, self.name, findings);
   Synchronizer synchronizer(queue, control, sources, self, findings);
   synchronizer.start([&] {
     if (server) server->maintain();

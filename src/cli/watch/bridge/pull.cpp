@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::int64_t mirrored_jobs_max = 20'000;
 constexpr int oldest_healthy_jobs_max = 100;
+// The control database needs about ten times the size of the rows that one statement stores.
+constexpr int stored_rows_max = 1'000;
 
 constexpr const char* pull_batch_query =
 #include "cli/watch/bridge/sql/pull_batch.sql.inc"
@@ -36,12 +38,12 @@ SELECT ql3_watch.store($1, $2, '{}'))";
 
 constexpr const char* finish_pull_statement = R"(
 WITH noted AS (
-  INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $4, $5, $6, $7) ON CONFLICT (kind)
-  DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $4, left_out = $5,
-                checked_elsewhere = $6, healthy = $7)
-SELECT ql3_watch.store($1, $2, ARRAY(
+  INSERT INTO ql3_watch.pulls VALUES ($1, pg_catalog.now(), NULL, $3, $4, $5, $6) ON CONFLICT (kind)
+  DO UPDATE SET pulled_at = excluded.pulled_at, error = NULL, unmirrored = $3, left_out = $4,
+                checked_elsewhere = $5, healthy = $6)
+SELECT ql3_watch.store($1, NULL, ARRAY(
   -- A worker that was alive when the pull began may have died, and its jobs been claimed.
-  SELECT pg_catalog.unnest($3::bigint[])
+  SELECT pg_catalog.unnest($2::bigint[])
   EXCEPT SELECT hash FROM ql3_watch.jobs
           WHERE kind = $1 AND id = ANY (ARRAY(SELECT id FROM ql3.claims WHERE kind = $1)))))";
 
@@ -67,6 +69,21 @@ void add_healthy_jobs(nlohmann::json& healthy, const Parameter& counts, const Pa
   for (const auto& [hash, jobs] : batch.items()) {
     workers[hash] = workers.value(hash, std::int64_t{0}) + jobs.get<std::int64_t>();
   }
+}
+
+// `lines` has a JSON object for each row.
+void store_rows(Connection& control, const std::string& kind, std::string_view lines) {
+  do {
+    std::string rows;
+    for (int count = 0; count < stored_rows_max && !lines.empty(); ++count) {
+      const std::size_t length = std::min(lines.find('\n'), lines.size());
+      if (count > 0) rows += ',';
+      rows += lines.substr(0, length);
+      lines.remove_prefix(std::min(length + 1, lines.size()));
+    }
+    const Parameter parameters[] = {kind, "[" + rows + "]"};
+    control.query(store_batch_statement, parameters, control_call_limit);
+  } while (!lines.empty());
 }
 
 }  // namespace
@@ -111,11 +128,13 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
     alive += there.integer(0, 2);
     others += there.integer(0, 3);
     add_healthy_jobs(healthy, there.optional_text(0, 6), there.optional_text(0, 7));
-    if (there.is_null(0, 4)) {
+    const bool is_last = there.is_null(0, 4);
+    const std::string_view changed = there.is_null(0, 0) ? std::string_view() : there.text(0, 0);
+    if (!changed.empty() || !is_last) store_rows(control, source.kind, changed);
+    if (is_last) {
       const std::int64_t left_out =
           options.mirrors_all ? 0 : std::max<std::int64_t>(others - mirrored_jobs_max, 0);
       const Parameter parameters[] = {kind,
-                                      there.optional_text(0, 0),
                                       hash_array(unseen),
                                       std::to_string(alive),
                                       std::to_string(left_out),
@@ -124,8 +143,6 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
       control.query(finish_pull_statement, parameters, control_call_limit);
       return alive + left_out;
     }
-    const Parameter parameters[] = {kind, there.optional_text(0, 0)};
-    control.query(store_batch_statement, parameters, control_call_limit);
     from = {there.optional_text(0, 4), there.optional_text(0, 5)};
     options.between_batches();
   }

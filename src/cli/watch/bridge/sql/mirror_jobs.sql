@@ -98,15 +98,18 @@ CREATE OR REPLACE FUNCTION ql3_watch.attach(job_kind text, queue uuid, extra tex
 DECLARE
   attached constant boolean := job_kind IN (SELECT kind FROM ql3.ql3_kinds());
   known ql3_watch.kinds;
+  listing text;
   query text;
 BEGIN
   SELECT format('SELECT id, run_id, status, created_at, lost_at%s FROM ql3_watch.jobs'
-                ' WHERE kind = %2$L AND verdict IS NULL AND ql3_watch.is_current(%2$L)',
+                ' WHERE kind = %2$L AND verdict IS NULL',
                 string_agg(format(CASE WHEN name = 'started_at' AND has_start_time
                                        THEN ', (source ->> %1$L)::timestamptz AS %1$I'
                                        ELSE ', nullif(source -> %1$L, ''null'') AS %1$I' END,
                                   name), ''), job_kind)
-    INTO query FROM unnest(extra) AS name;
+    INTO listing FROM unnest(extra) AS name;
+  -- This identifies the view. It has the form of revision 1, so that an upgrade detaches nothing.
+  query := format('%s AND ql3_watch.is_current(%L)', listing, job_kind);
   SELECT * INTO known FROM ql3_watch.kinds WHERE kind = job_kind;
   IF attached AND known.registration IS DISTINCT FROM queue AND NOT is_private THEN
     RAISE object_in_use USING
@@ -125,12 +128,13 @@ BEGIN
   INSERT INTO ql3_watch.pulls VALUES (job_kind, now());  -- attaching reads the view
   EXECUTE format($create$
     DROP VIEW IF EXISTS ql3_mirror.%1$I;
-    CREATE VIEW ql3_mirror.%1$I AS %2$s;
+    -- As a subquery, it runs once for a batch of lookups.
+    CREATE VIEW ql3_mirror.%1$I AS %2$s AND (SELECT ql3_watch.is_current(%1$L));
     CREATE OR REPLACE FUNCTION ql3_mirror.%1$I(
       judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
     RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off
     AS $body$ BEGIN RETURN ql3_watch.decide(%1$L, $1, $2, $3, $4, $5); END $body$
-    $create$, job_kind, query);
+    $create$, job_kind, listing);
   PERFORM ql3.ql3_attach_source(
     job_kind, format('ql3_mirror.%I', job_kind)::regclass,
     format('ql3_mirror.%I(text,text,timestamptz,text,jsonb)', job_kind)::regprocedure);

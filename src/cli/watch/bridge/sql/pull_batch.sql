@@ -18,7 +18,8 @@ listed AS MATERIALIZED (
    ORDER BY lost_at, listed.id LIMIT @oldest_room@
 ), oldest_rows AS MATERIALIZED (@all_jobs@ ORDER BY s.lost_at, s.id LIMIT @oldest_room@
 ), jobs AS MATERIALIZED (@jobs@)
-SELECT (SELECT json_agg(job) FROM jobs AS job WHERE hash NOT IN (SELECT unnest(@known@::bigint[]))),
+SELECT (SELECT string_agg(to_json(job)::text, chr(10)) FROM jobs AS job
+         WHERE hash NOT IN (SELECT unnest(@known@::bigint[]))),
        (SELECT json_agg(hash) FROM jobs),
        count(*) FILTER (WHERE alive AND NOT named), count(*) FILTER (WHERE NOT alive AND NOT named),
        @next@,
