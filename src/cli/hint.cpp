@@ -30,10 +30,6 @@ bool names_a_view(const std::string& message) {
 std::string hint_for(const StoreError& error) {
   const ServerText& server = error.server();
   if (!server.hint.empty()) return server.hint;
-  if (server.message.starts_with("triggers are not supported on ")) {
-    return "A preset needs triggers on the job table, which Citus does not allow. Write a source "
-           "view and a transition function for this table instead.";
-  }
   // The server's words may be translated, the names in them are not.
   // A library that could not be loaded is named too, and no grant helps.
   const bool about_us = server.message.find("ql3") != std::string::npos &&

@@ -32,7 +32,8 @@ std::string select_named_jobs(const Source& source, std::span<const std::string>
     ids = ids.subspan(size);
     lost_ats = lost_ats.subspan(size);
   } while (!ids.empty());
-  return fmt::format("SELECT id, to_json(job) FROM ({}) AS job", parts);
+  // If Citus sent to_json() to the shards, the keys would come back as f1, f2 and so on.
+  return fmt::format("WITH job AS MATERIALIZED ({}) SELECT id, to_json(job) FROM job", parts);
 }
 
 void append_json_element(std::string& list, std::string_view element) {
