@@ -114,6 +114,20 @@ std::shared_ptr<PrivateAddress> running_private_server(const RoutedCommand& comm
   }
 }
 
+// An operator's personal login may not be a member of the owner yet.
+std::vector<std::string> sources_of_other_roles(Connection& queue) {
+  const Result rows = query_pinned(queue, R"(
+      SELECT format('%s.ql3_watch_sources: role "%s" is not a member of its owner "%s"',
+                    relnamespace::regnamespace, session_user, pg_get_userbyid(relowner))
+        FROM pg_class
+       WHERE relname = 'ql3_watch_sources' AND relkind = 'r'
+         AND NOT pg_has_role(session_user, relowner, 'MEMBER') ORDER BY 1)");
+  std::vector<std::string> obstacles;
+  obstacles.reserve(rows.rows());
+  for (int row = 0; row < rows.rows(); ++row) obstacles.emplace_back(rows.text(row, 0));
+  return obstacles;
+}
+
 // Empty if the database has the extension. The command reports an error of the database itself.
 std::vector<SourceName> watched_sources(const DatabaseOptions& database) {
   std::vector<SourceName> sources;
@@ -123,7 +137,9 @@ std::vector<SourceName> watched_sources(const DatabaseOptions& database) {
     options.read_write = false;
     options.on_notice = nullptr;
     Connection queue(options);
-    if (!presets::has_extension(queue)) sources = registered_sources(queue, &obstacles);
+    if (presets::has_extension(queue)) return {};
+    sources = registered_sources(queue, &obstacles);
+    if (sources.empty() && obstacles.empty()) obstacles = sources_of_other_roles(queue);
   } catch (const StoreError&) {
     return {};
   }
