@@ -149,7 +149,7 @@ check-static check-lint check-unit check-regress check-isolation check-quick che
 	@test/run $*
 
 MAJORS ?=
-check-matrix: deps-check ## the extension on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
+check-matrix: tools ## the extension and the presets on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
 	+@$(again) client
 	@test/matrix/majors $(MAJORS)
 
