@@ -1,6 +1,7 @@
 // A store, a source, a clock and probes that follow a script.
 #pragma once
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -30,6 +31,7 @@ class FakeClock final : public Clock {
   }
   void wait(std::unique_lock<std::mutex>& lock, std::condition_variable& changed,
             Time until) override {
+    if (std::this_thread::get_id() == owner_) ++waits_;
     // Real time only paces the looks at the fake one; no result depends on it.
     if (now() < until) changed.wait_for(lock, std::chrono::milliseconds(1));
   }
@@ -37,8 +39,12 @@ class FakeClock final : public Clock {
     const std::lock_guard lock(mutex_);
     now_ += length;
   }
+  // How often the thread that created the clock has waited.
+  long waits() const { return waits_; }
 
  private:
+  const std::thread::id owner_ = std::this_thread::get_id();
+  std::atomic<long> waits_ = 0;
   mutable std::mutex mutex_;
   Time now_{std::chrono::hours(1)};
 };

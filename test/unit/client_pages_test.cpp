@@ -163,6 +163,9 @@ TEST_F(Pages, AProbeThatGoesOnAnsweringHasTimeForEach) {
       // waits for more time.
       clock.advance(seconds(4));
       wait_for([&] { return claims.calls("conclude").size() > at; });
+      // The pass reads the clock after a commit, to schedule the next one.
+      const long waits = clock.waits();
+      wait_for([&] { return clock.waits() > waits; });
     }
   });
   EXPECT_TRUE(pass().safe);
