@@ -24,7 +24,7 @@ jobs:
           - image: debian:12
             targets: check-world
           - image: debian:12
-            targets: check-matrix
+            targets: check-matrix check-model
           # Compiles every source separately, which finds missing includes.
           - image: debian:12
             targets: DEV=1 check-unit
