@@ -61,19 +61,20 @@ class Server:
         """A database of the bench with ql3 in it, dropped at the end of the block."""
         name = f"ql3_bench_{os.getpid()}_{name.lower()}"
         admin = self.admin()
-        try:
+        with contextlib.ExitStack() as cleanup:
+            # Registered first, because a signal can arrive between any two of the following statements.
+            cleanup.callback(self.drop, name)
+            cleanup.callback(admin.close)
             admin.run(f'CREATE DATABASE "{name}"')
             database = Database(self, name)
-            try:
-                database.admin.run("CREATE EXTENSION ql3")
-                database.admin.run("CREATE SCHEMA bench")
-                yield database
-            finally:
-                database.close()
-                admin.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = %s", name)
-                admin.run(f'DROP DATABASE IF EXISTS "{name}"')
-        finally:
-            admin.close()
+            cleanup.callback(database.close)
+            database.admin.run("CREATE EXTENSION ql3")
+            database.admin.run("CREATE SCHEMA bench")
+            yield database
+
+    def drop(self, name):
+        with contextlib.closing(Session(self.address, self.maintenance)) as session:
+            session.run(f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
 
     def admin(self):
         """A session that may make databases with ql3 in them."""
