@@ -159,7 +159,7 @@ void PrivateServer::create_cluster() {
   const pid_t child = start_server_program(
       {programs_ / "initdb", "--no-sync", "--no-locale", "--encoding=UTF8", "--wal-segsize=1",
        "--username=postgres", "--auth=trust", "--pgdata", fresh},
-      lock_.number(), log_.number(), passwd_substitute(state_));
+      lock_.number(), log_.number(), passwd_substitute(programs_, state_));
   int status = 0;
   if (waitpid(child, &status, 0) < 0 || status != 0) {
     throw std::runtime_error("could not create the private server: " + last_error());

@@ -8,8 +8,8 @@
 #include <stdexcept>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <grp.h>
@@ -62,11 +62,12 @@ bool has_glibc_loader() {
          access("/lib/ld-linux-aarch64.so.1", F_OK) == 0 || !static_build;
 }
 
-// Empty if the server's account cannot run the program.
-std::string server_major_version(const std::filesystem::path& bin) {
+// Empty if the server's account cannot run the program, or if the dynamic loader prints a warning.
+std::string server_major_version(const std::filesystem::path& bin,
+                                 std::vector<std::string> variables = {}) {
   Pipe pipe = Pipe::make();
-  const pid_t child =
-      start_server_program({bin / "postgres", "-V"}, STDIN_FILENO, pipe.write_end.number());
+  const pid_t child = start_server_program({bin / "postgres", "-V"}, STDIN_FILENO,
+                                           pipe.write_end.number(), std::move(variables));
   pipe.write_end.close();
   waitpid(child, nullptr, 0);
   constexpr std::string_view start = "postgres (PostgreSQL) ";
@@ -112,14 +113,15 @@ std::filesystem::path find_server_programs(const std::string& major) {
       "use the ql3 tarball or bundle, set QL3_POSTGRES_BIN, or pass --control");
 }
 
-std::vector<std::string> passwd_substitute(const std::filesystem::path& state) {
+std::vector<std::string> passwd_substitute(const std::filesystem::path& bin,
+                                           const std::filesystem::path& state) {
   const ServerAccount account = server_account();
-  // The server that comes with the static CLI needs no entry (packaging/parts/server).
-  if (static_build || getpwuid(account.user) != nullptr) return {};
-  // A bundle's programs all find its copy.
-  constexpr const char* library = "libnss_wrapper.so";
-  void* const loaded = dlopen(library, RTLD_LAZY | RTLD_LOCAL);
-  if (loaded == nullptr) {
+  if (getpwuid(account.user) != nullptr) return {};
+  // Only the server's own loader knows whether it finds the library. A bundle has a copy.
+  const std::string library = "libnss_wrapper.so";
+  if (server_major_version(bin, {"LD_PRELOAD=" + library}).empty()) {
+    // The server that comes with the static CLI needs no entry (packaging/parts/server).
+    if (static_build) return {};
     throw std::invalid_argument(fmt::format(
         "user ID {} has no passwd entry, which PostgreSQL needs; add one, or install {}",
         account.user, library));
@@ -127,7 +129,7 @@ std::vector<std::string> passwd_substitute(const std::filesystem::path& state) {
   std::ofstream(state / "passwd") << fmt::format("ql3:x:{}:{}::/:/bin/sh\n", account.user,
                                                  account.group);
   std::ofstream(state / "group") << fmt::format("ql3:x:{}:\n", account.group);
-  return {std::string("LD_PRELOAD=") + library, "NSS_WRAPPER_PASSWD=" + (state / "passwd").string(),
+  return {"LD_PRELOAD=" + library, "NSS_WRAPPER_PASSWD=" + (state / "passwd").string(),
           "NSS_WRAPPER_GROUP=" + (state / "group").string()};
 }
 

@@ -21,8 +21,10 @@ ServerAccount server_account();
 std::filesystem::path find_server_programs(const std::string& major);
 
 // initdb fails for a user ID without a passwd entry, as OpenShift assigns them. For such a user,
-// this writes an entry into `state` and returns the variables that make nss_wrapper serve it.
-std::vector<std::string> passwd_substitute(const std::filesystem::path& state);
+// this writes an entry into `state` and returns the variables that make nss_wrapper serve it to
+// the programs in `bin`.
+std::vector<std::string> passwd_substitute(const std::filesystem::path& bin,
+                                           const std::filesystem::path& state);
 
 // Starts a child in a new session with a clean environment. It gets SIGINT, a fast shutdown, when
 // the calling thread ends. `input` and `output` become its standard streams.
