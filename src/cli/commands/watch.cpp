@@ -109,7 +109,8 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
                                  [&] { return synchronizer.has_unmirrored_jobs(); },
                                  std::bind_front(&Synchronizer::is_detached, &synchronizer),
-                                 &notices, std::bind_front(&Bridge::stop_overdue, &bridge)});
+                                 &notices, std::bind_front(&Bridge::stop_overdue, &bridge),
+                                 std::bind_front(&Bridge::take_delivery, &bridge)});
 }
 
 // An extension that was installed later knows nothing of the holds that watchers have stored.

@@ -105,7 +105,7 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                 stores.claims != nullptr ? *stores.claims : claims_,
                 std::bind_front(&Presence::may_run, &presence_), listener(prefix_)),
       job_log_(surveyor_, stores.notices != nullptr ? *stores.notices : notices_,
-               listener(prefix_)),
+               stores.take_delivery, listener(prefix_)),
       progress_(listener(prefix_)),
       has_unlisted_jobs_(stores.has_unlisted_jobs),
       detached_(std::bind_front(&PgSurveyStore::attached_kinds, &surveys_), stores.is_detached,
@@ -223,6 +223,25 @@ bool Cell::follow_attachments(bool rejected) {
   return true;
 }
 
+// A run that ends by itself needs each pass's outcomes to decide whether another follows.
+void Cell::report_or_hold(PassReport& report, int pass, const CellEvents& events) {
+  report_held_pass();
+  const JobLog::Completion complete = job_log_.take_completion();
+  if (complete && is_for_good()) {
+    held_pass_ = [this, complete, report, pass, &events]() mutable {
+      complete(report);
+      report_pass(report, pass, events);
+    };
+    return;
+  }
+  if (complete) complete(report);
+  report_pass(report, pass, events);
+}
+
+void Cell::report_held_pass() {
+  if (held_pass_) std::exchange(held_pass_, {})();
+}
+
 void Cell::report_pass(PassReport& report, int pass, const CellEvents& events) {
   if (report.remaining == 0 && has_unlisted_jobs_ && has_unlisted_jobs_()) {
     report.safe = false;
@@ -240,7 +259,7 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
   for (int pass = 0;;) {
     std::optional<StoreError> error;
     const auto passed = [&](PassReport report) {
-      report_pass(report, ++pass, events);
+      report_or_hold(report, ++pass, events);
       error = report.error;
       for (const std::string& kind : kinds_) {
         if (error || options_.dry_run || shutdown.drain.stop_requested()) break;
@@ -259,6 +278,7 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
     if (detached_.kinds().size() < kinds_.size()) {
       survey(shutdown.drain);
       supervisor_->run_passes(shutdown, passed);
+      report_held_pass();
     } else {
       PassReport idle;
       idle.failed = 1;

@@ -46,6 +46,7 @@ struct CellStores {
   // Collects from the connection on which `claims` runs the transitions.
   FateNotices* notices = nullptr;
   OverrunCheck::StopOverdue stop_overdue = {};
+  TakeDelivery take_delivery = {};
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -74,6 +75,8 @@ class Cell {
   bool begin(const Shutdown& shutdown, const CellEvents& events);
   // Returns whether a kind was detached or attached again.
   bool follow_attachments(bool rejected);
+  void report_or_hold(PassReport& report, int pass, const CellEvents& events);
+  void report_held_pass();
   void report_pass(PassReport& report, int pass, const CellEvents& events);
   int ended(const PassReport& report) const;
 
@@ -95,6 +98,8 @@ class Cell {
   Surveyor surveyor_;
   JobLog job_log_;
   ProgressLog progress_;
+  // Reports a pass whose outcomes had not arrived when it ended.
+  std::function<void()> held_pass_;
   const std::function<bool()> has_unlisted_jobs_;
   std::vector<std::string> kinds_;
   DetachedKinds detached_;

@@ -49,6 +49,11 @@ void FateNotices::clear() {
   defaults_.clear();
 }
 
+void FateNotices::forget(const std::string& id) {
+  const std::lock_guard lock(mutex_);
+  fates_.erase(id);
+}
+
 JobFate FateNotices::fate_of(const std::string& kind, const std::string& id,
                              std::size_t namesakes) const {
   const std::lock_guard lock(mutex_);

@@ -22,6 +22,7 @@ class FateNotices {
   ConnectionOptions collect_from(ConnectionOptions options);
 
   void clear();
+  void forget(const std::string& id);
 
   // A job's notice names no kind. `namesakes` is the number of jobs in the batch with this id.
   JobFate fate_of(const std::string& kind, const std::string& id, std::size_t namesakes) const;

@@ -1,10 +1,12 @@
 // Logs what happens to each claimed job.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
+#include "cli/delivery.hpp"
 #include "cli/supervise/fate_notices.hpp"
 #include "cli/supervise/job_events.hpp"
 #include "client/pass/job_observer.hpp"
@@ -15,8 +17,17 @@ namespace ql3::cli {
 // Thread rule: the thread of the passes.
 class JobLog final : public ClaimStore, public JobObserver {
  public:
-  JobLog(ClaimStore& claims, FateNotices& notices, Tell listener)
-      : claims_(claims), notices_(notices), listener_(std::move(listener)) {}
+  // Waits for a delivery, logs its jobs, and corrects the report of its pass.
+  using Completion = std::function<void(PassReport&)>;
+
+  JobLog(ClaimStore& claims, FateNotices& notices, TakeDelivery take_delivery, Tell listener)
+      : claims_(claims),
+        notices_(notices),
+        take_delivery_(std::move(take_delivery)),
+        listener_(std::move(listener)) {}
+
+  // Not empty if the pass that has just ended still waits for a delivery.
+  Completion take_completion();
 
   void job_ended(const TargetReport& report, Level level) override;
 
@@ -39,10 +50,18 @@ class JobLog final : public ClaimStore, public JobObserver {
   }
 
  private:
+  using Batch = std::map<std::pair<std::string, std::string>, JobFacts>;  // by kind and id
+
+  void log_job(const TargetReport& report, const JobFacts& facts, Level level) const;
+  void complete(const Delivery& delivery, Batch& jobs, PassReport& report);
+
   ClaimStore& claims_;
   FateNotices& notices_;
+  const TakeDelivery take_delivery_;
   const Tell listener_;
-  std::map<std::pair<std::string, std::string>, JobFacts> jobs_;  // by kind and id
+  Batch jobs_;
+  Delivery delivery_;  // of the current pass
+  int incomplete_passes_ = 0;
 };
 
 }  // namespace ql3::cli

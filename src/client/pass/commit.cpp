@@ -181,8 +181,7 @@ void Pass::act_on(Concluded word, Judged& one) {
     case Concluded::concluded: return end(one.at, TargetEnd::concluded, note, false);
     case Concluded::stale: return end(one.at, TargetEnd::stale, note);
     case Concluded::fenced: return end(one.at, TargetEnd::fenced, note);
-    case Concluded::failed:
-      return end(one.at, TargetEnd::retry, "the transition failed, see ql3.history; " + note);
+    case Concluded::failed: return end(one.at, TargetEnd::retry, transition_failed_note + note);
     case Concluded::later: return;
     // Settling would spend the conclusion.
     case Concluded::paused: return keep(one.at, "its kind is paused");

@@ -11,6 +11,9 @@
 
 namespace ql3 {
 
+// Begins the note of a job whose transition raised an error.
+inline constexpr const char* transition_failed_note = "the transition failed, see ql3.history; ";
+
 struct Decision {
   // Conclude calls the source's transition; otherwise the claim is settled with `how`.
   bool conclude = false;

@@ -3,13 +3,17 @@
 #pragma once
 
 #include <functional>
+#include <future>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/control/stop_script.hpp"
+#include "cli/delivery.hpp"
 #include "cli/watch/bridge/findings.hpp"
+#include "cli/watch/bridge/outbox.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
 #include "cli/watch/bridge/side_reads.hpp"
 #include "cli/watch/bridge/source.hpp"
@@ -33,6 +37,9 @@ class Bridge final : public SurveyStore, public ClaimStore {
     const Source& source = sources_.at(kind);
     return std::string(queue_.call(source, stop_overdue_script(source)).text(0, 0));
   }
+
+  // A TakeDelivery.
+  Delivery take_delivery() { return std::exchange(delivery_, {}); }
 
   DatabaseTime read_clock() override;
   SurveyBatch read_workers(const std::string& kind, const SurveyPosition& from) override;
@@ -58,7 +65,8 @@ class Bridge final : public SurveyStore, public ClaimStore {
                                    Clock::Length limit) override {
     return claim_jobs(request, {}, token, limit);
   }
-  // Returns `concluded` only for jobs that the real transition has changed.
+  // Returns `concluded` only for jobs that the real transition has changed, unless it leaves a
+  // delivery to take.
   std::vector<Concluded> conclude_page(const Holder& holder,
                                        std::span<const Conclusion> conclusions,
                                        Clock::Length limit) override;
@@ -86,6 +94,8 @@ class Bridge final : public SurveyStore, public ClaimStore {
   void refresh(const Source& source, FreshRows& rows);
   std::map<std::string, std::string> confirm(const Source& source, const FreshRows& named,
                                              const std::vector<ClaimedTarget>& claimed);
+  QueueCall verdict_call(const Source& source);
+  Delivery start_delivery(const Source& source, const std::string& verdicts);
 
   std::map<std::string, Source> sources_;
   const std::string watcher_;
@@ -99,6 +109,9 @@ class Bridge final : public SurveyStore, public ClaimStore {
   PgSurveyStore surveys_;
   PgClaimStore claims_;
   Connection control_;
+  Delivery delivery_;
+  // Last, because its destructor waits for a thread that uses the other members.
+  std::shared_future<Parameter> last_reply_;
 };
 
 }  // namespace ql3::cli::watch

@@ -3,8 +3,8 @@
 
 #include "cli/log.hpp"
 #include "cli/watch/bridge/bridge.hpp"
-#include "cli/watch/bridge/outbox.hpp"
 #include "client/store_error.hpp"
+#include "core/limits.hpp"
 
 namespace ql3::cli::watch {
 
@@ -131,6 +131,21 @@ std::vector<Settled> Bridge::settle_page(const Holder& holder,
   return results;
 }
 
+QueueCall Bridge::verdict_call(const Source& source) {
+  const bool has_backlog = read_ahead_[source.kind].has_backlog();
+  return [this, &source, has_backlog](const std::string& query) {
+    return has_backlog ? side_reads_.call(queue_, source, query)
+                       : queue_.call(source, query).optional_text(0, 0);
+  };
+}
+
+Delivery Bridge::start_delivery(const Source& source, const std::string& verdicts) {
+  last_reply_ = std::async(apply_verdicts, verdict_call(source), std::cref(source), verdicts);
+  return [this, &source, verdicts, reply = last_reply_] {
+    return finish_verdicts(control_, source, verdicts, reply.get());
+  };
+}
+
 std::vector<Concluded> Bridge::conclude_page(const Holder& holder,
                                              std::span<const Conclusion> conclusions,
                                              Clock::Length limit) {
@@ -144,13 +159,13 @@ std::vector<Concluded> Bridge::conclude_page(const Holder& holder,
       positions.push_back(at);
     }
     if (ids.empty()) continue;
-    const Source& from = source;
-    const auto call = [&](const std::string& query) {
-      return read_ahead_[from.kind].has_backlog() ? side_reads_.call(queue_, from, query)
-                                                  : queue_.call(from, query).optional_text(0, 0);
-    };
-    const auto outcomes = send_verdicts(
-        control_, call, source, take_verdicts(control_, source, array_parameter(ids), watcher_));
+    const Parameter verdicts = take_verdicts(control_, source, array_parameter(ids), watcher_);
+    if (last_reply_.valid()) last_reply_.wait();
+    if (verdicts && std::ssize(ids) == page_size_max && read_ahead_[kind].has_backlog()) {
+      delivery_ = start_delivery(source, *verdicts);
+      break;
+    }
+    const auto outcomes = send_verdicts(control_, verdict_call(source), source, verdicts);
     for (const std::size_t at : positions) {
       const auto outcome = outcomes.find(conclusions[at].held.id);
       results[at] = outcome == outcomes.end() ? Concluded::stale : outcome->second;

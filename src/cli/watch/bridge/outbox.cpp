@@ -8,9 +8,7 @@
 
 namespace ql3::cli::watch {
 
-namespace {
-
-Parameter apply_in_queue(const QueueCall& queue, const Source& source,
+Parameter apply_verdicts(const QueueCall& queue, const Source& source,
                          const std::string& verdicts) {
   try {
     return queue(
@@ -25,8 +23,6 @@ Parameter apply_in_queue(const QueueCall& queue, const Source& source,
   }
 }
 
-}  // namespace
-
 Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids,
                         const std::string& watcher) {
   const Parameter parameters[] = {source.kind, ids, watcher};
@@ -35,15 +31,10 @@ Parameter take_verdicts(Connection& control, const Source& source, const Paramet
       .optional_text(0, 0);
 }
 
-void discard_verdicts(Connection& control, const Source& source, const Parameter& verdicts) {
-  const Parameter parameters[] = {source.kind, verdicts};
-  control.query("SELECT ql3_watch.finish($1, $2, NULL)", parameters, control_call_limit);
-}
-
-std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueCall& queue,
-                                               const Source& source, const Parameter& verdicts) {
-  if (!verdicts) return {};
-  const Parameter parameters[] = {source.kind, verdicts, apply_in_queue(queue, source, *verdicts)};
+std::map<std::string, Concluded> finish_verdicts(Connection& control, const Source& source,
+                                                 const Parameter& verdicts,
+                                                 const Parameter& reply) {
+  const Parameter parameters[] = {source.kind, verdicts, reply};
   const Result rows =
       control.query("SELECT * FROM ql3_watch.finish($1, $2, $3)", parameters, control_call_limit);
   std::map<std::string, Concluded> outcomes;
@@ -58,6 +49,12 @@ std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueC
     outcomes.emplace(rows.text(row, 0), outcome);
   }
   return outcomes;
+}
+
+std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueCall& queue,
+                                               const Source& source, const Parameter& verdicts) {
+  if (!verdicts) return {};
+  return finish_verdicts(control, source, verdicts, apply_verdicts(queue, source, *verdicts));
 }
 
 }  // namespace ql3::cli::watch

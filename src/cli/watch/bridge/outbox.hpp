@@ -17,13 +17,17 @@ inline constexpr Clock::Length control_call_limit = std::chrono::seconds(10);
 Parameter take_verdicts(Connection& control, const Source& source, const Parameter& ids,
                         const std::string& watcher);
 
-// For verdicts that were taken and cannot be sent. Their jobs are checked again.
-void discard_verdicts(Connection& control, const Source& source, const Parameter& verdicts);
-
 // Runs a query in the queue's database, and returns its only value. Throws StoreError.
 using QueueCall = std::function<Parameter(const std::string& query)>;
 
-// Returns the outcome by job id. Throws only for errors of the control database.
+// Calls the transitions. Returns the reply for finish_verdicts(), or nothing after an error.
+Parameter apply_verdicts(const QueueCall& queue, const Source& source, const std::string& verdicts);
+
+// Returns the outcome by job id. Without a reply, the jobs are checked again.
+std::map<std::string, Concluded> finish_verdicts(Connection& control, const Source& source,
+                                                 const Parameter& verdicts, const Parameter& reply);
+
+// Applies and finishes them. Throws only for errors of the control database.
 std::map<std::string, Concluded> send_verdicts(Connection& control, const QueueCall& queue,
                                                const Source& source, const Parameter& verdicts);
 

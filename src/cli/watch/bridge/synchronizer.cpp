@@ -118,7 +118,7 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   try {
     holds = exchange_holds(kind);
   } catch (const StoreError&) {
-    discard_verdicts(control_, source, verdicts);
+    finish_verdicts(control_, source, verdicts, std::nullopt);
     throw;
   }
   const auto call = [&](const std::string& query) {
