@@ -104,6 +104,9 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                 stores.surveys != nullptr ? *stores.surveys : surveys_,
                 stores.claims != nullptr ? *stores.claims : claims_,
                 std::bind_front(&Presence::may_run, &presence_), listener(prefix_)),
+      observer_(
+          candidates_, [this] { return is_for_good() && surveyor_.has_candidates(); },
+          boot_clock()),
       job_log_(surveyor_, stores.notices != nullptr ? *stores.notices : notices_,
                stores.take_delivery, listener(prefix_)),
       progress_(listener(prefix_)),
@@ -134,7 +137,7 @@ void Cell::assemble(const std::vector<std::string>& kinds) {
       duties_.push_back({kind, built_in->identity(), built_in->place()});
     }
   }
-  supervisor_.emplace(supervisor_options(options_, pulse_), Stores{job_log_, renewal_, candidates_},
+  supervisor_.emplace(supervisor_options(options_, pulse_), Stores{job_log_, renewal_, observer_},
                       registry, listener(prefix_));
   kinds_ = supervisor_->kinds();
 }

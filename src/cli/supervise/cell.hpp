@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/evidence/loss_timer.hpp"
+#include "cli/supervise/backlog_observer.hpp"
 #include "cli/supervise/detached_kinds.hpp"
 #include "cli/supervise/job_log.hpp"
 #include "cli/supervise/options.hpp"
@@ -96,6 +97,7 @@ class Cell {
   Presence presence_;
   std::vector<Presence::Duty> duties_;
   Surveyor surveyor_;
+  BacklogObserver observer_;
   JobLog job_log_;
   ProgressLog progress_;
   // Reports a pass whose outcomes had not arrived when it ended.

@@ -47,6 +47,9 @@ class Surveyor final : public ClaimStore {
   // Call before each pass. Does nothing while a recent survey's jobs are still being claimed.
   void survey(std::stop_token stop);
 
+  // Whether the latest survey found jobs that have not been claimed yet.
+  bool has_candidates() const;
+
   // By kind, without the kinds whose latest survey failed or was left out.
   std::map<std::string, JobCounts> job_counts() const;
 
@@ -81,7 +84,6 @@ class Surveyor final : public ClaimStore {
   void survey_kind(Watched& kind, std::stop_token stop);
   void report(Watched& kind);
   void note_failure(Watched& kind, const std::exception& error);
-  bool has_candidates() const;
   NamedJobs take_candidates(const ClaimRequest& request);
   DatabaseTime database_time();
   UnixTime database_now();
