@@ -32,7 +32,7 @@ units: client ## build the unit tests
 
 checkers = $(again) -f test/checkers/rules.mk PG_CONFIG='$(PG_CONFIG)' $(parallel)
 
-sanitized: deps-check pgroot ## build with ASan and UBSan, and the client also with TSan
+sanitized: deps-lint pgroot ## build with ASan and UBSan, and the client also with TSan
 	+@$(checkers) KIND=address sanitized
 	+@$(checkers) KIND=thread sanitized
 

@@ -87,16 +87,23 @@ KIND ?= address
 sanitize.address = -fsanitize=address,undefined -fno-wrapv -DUSE_ASSERT_CHECKING=1
 sanitize.thread = -fsanitize=thread
 out = build/$(KIND)
-compile = $(CXX) $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
-# Beside a shared libasan, a shared libubsan ignores log_path, and its reports would be overlooked.
-runtime.address = -static-libasan -static-libubsan
-libraries = $(runtime.$(KIND)) -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
+flags = $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
+# With ASan, clang compiles the programs in half the time of g++. Its TSan aborts when a forked child detaches a thread.
+compile = $(if $(filter address,$(KIND)),$(CLANG),$(CXX)) $(flags)
+# A kernel with 32 bits of address randomization can load a position-independent program into ASan's heap.
+link.address = -no-pie
+libraries = $(link.$(KIND)) -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
 objects = $(call outputs,$1,$(out)/%.o)
 
 $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk | $(embedded)
 	@mkdir -p $(@D)
 	@echo 'CXX $* ($(KIND))'
 	@$(compile) -MMD -MP -c -o $@ $<
+# test/checkers/pgroot preloads the ASan runtime of g++ into the server.
+$(out)/extension/%.o: $(unified)/%.cpp test/checkers/rules.mk
+	@mkdir -p $(@D)
+	@echo 'CXX $* ($(KIND), extension)'
+	@$(CXX) $(flags) -MMD -MP -c -o $@ $<
 
 $(out)/bin/ql3: $(call objects,core client cli)
 	@mkdir -p $(@D) $(out)/share/ql3 && ln -sfn ../../../../queues $(out)/share/ql3/queues
@@ -104,8 +111,8 @@ $(out)/bin/ql3: $(call objects,core client cli)
 $(out)/bin/unit: $(call objects,core client test-client $(if $(filter address,$(KIND)),test-core))
 	@mkdir -p $(@D)
 	@$(compile) -o $@ $^ $(libraries) -lgtest_main -lgtest
-$(out)/ql3.so: $(call objects,core pg)
-	@$(compile) -shared -Wl,--version-script=src/pg/exports.map -o $@ $^
+$(out)/ql3.so: $(call outputs,core pg,$(out)/extension/%.o)
+	@$(CXX) $(flags) -shared -Wl,--version-script=src/pg/exports.map -o $@ $^
 
 # The CLI takes as long to compile as all the rest, so only the long form builds it for ThreadSanitizer too.
 sanitized: $(out)/bin/unit $(if $(filter address,$(KIND)),$(out)/ql3.so $(out)/bin/ql3) $(if $(QL3_STRESS),$(out)/bin/ql3)
@@ -124,6 +131,6 @@ demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
 	@install -m 644 ql3*.control ql3*--*.sql "build/pgroot$$($(PG_CONFIG) --sharedir)/extension"
 	@install $(out)/ql3.so "build/pgroot$$($(PG_CONFIG) --pkglibdir)"
 
--include $(wildcard $(out)/*.d)
+-include $(wildcard $(out)/*.d $(out)/extension/*.d)
 
 .PHONY: clang other tidy tidy-new cppcheck sanitized demo
