@@ -18,7 +18,8 @@ def install(name, *requirements):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not stamp.exists() or stamp.read_text() != wanted:
             shutil.rmtree(target, ignore_errors=True)
-            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile",
+            # pip compiles the modules. Tests write no bytecode, and would otherwise compile them at every import.
+            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
                             "--root-user-action", "ignore", "--target", target, *requirements],
                            check=True, stdout=sys.stderr, timeout=600)
             stamp.write_text(wanted)
