@@ -81,8 +81,10 @@ class Watched:
             process.wait()
             until(lambda: dead(tree), "the end of all child processes")
 
-    def start(self, *words, **environment):
-        self.processes.append(Logged([PROGRAM, *words], env={
+    def start(self, *words, stdout=None, **environment):
+        """With `stdout`, that stream goes to a file of its own."""
+        redirection = ["sh", "-c", 'exec "$@" >"$0"', stdout] if stdout else []
+        self.processes.append(Logged([*redirection, PROGRAM, *words], env={
             "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": self.server.programs, **environment}))
         return self.processes[-1]
 
