@@ -43,29 +43,21 @@ TEST_F(MissingProcessGuards, ProcessBarelyYoungerThanTheJob) {
   EXPECT_EQ(verdict(), Verdict::unknown);
 }
 
-TEST_F(MissingProcessGuards, SightingInAnotherContainerDoesNotSettleTheAge) {
-  const auto verdict_after_sighting_in = [&](const char* pid_namespace) {
-    subject.boot_id = "boot";
-    subject.pid_namespace = pid_namespace;
-    subject.started_at = 999h - 1min;
-    pid = {};
-    pid.processes = {{500, 30min, {}, false, false, true}};
-    const Sighting stored = to_sighting(judge_process(subject, host, pid).record.at(0));
-    pid.sightings = {process_sighting_of(stored).value()};
-    subject.pid_namespace = "4026532001";
-    subject.started_at = 999h;
-    pid.processes = {{600, 1h + 1500ms, {}, false, false, true}};
-    return verdict();
-  };
-  EXPECT_EQ(verdict_after_sighting_in("4026532001"), Verdict::not_running);
-  EXPECT_EQ(verdict_after_sighting_in("4026532002"), Verdict::unknown);
-}
+TEST_F(MissingProcessGuards, SightingDoesNotSettleTheAgeOfAContainerProcess) {
+  subject.boot_id = "boot";
+  subject.pid_namespace = "4026532001";
+  subject.started_at = 999h - 1min;
+  pid.processes = {{500, 30min, {}}};
+  pid.processes.front().in_container = true;
+  pid.sightings = judge_process(subject, host, pid).record;
+  ASSERT_EQ(pid.sightings.size(), 1U);
 
-TEST_F(MissingProcessGuards, SightingOfAnEarlierReleaseHasNoWorkerNamespace) {
-  const Sighting stored{"place", R"({"host":"web1","machine":"m","boot_id":"boot","created":0,
-      "pid_namespace":"4026531836","pid":7,"started":1,"since":1,"shared":false,"surely_since":1,
-      "job":2,"seen_at":3})"};
-  EXPECT_EQ(process_sighting_of(stored).value().worker_namespace, "");
+  subject.started_at = 999h;
+  pid.processes.front().pid = 600;
+  pid.processes.front().started = 1h + 1min;
+  EXPECT_EQ(verdict(), Verdict::not_running);
+  pid.processes.front().started = 1h + 1500ms;
+  EXPECT_EQ(verdict(), Verdict::unknown);
 }
 
 TEST_F(MissingProcessGuards, WrapperOnAnotherHost) {

@@ -23,8 +23,7 @@ Sighting to_sighting(const ProcessSighting& seen) {
                                 {"shared", seen.shared},
                                 {"surely_since", seen.surely_since.count()},
                                 {"job", seen.job.count()},
-                                {"seen_at", seen.seen_at.count()},
-                                {"worker_namespace", seen.worker_namespace}};
+                                {"seen_at", seen.seen_at.count()}};
   return {fmt::format("{}/{}/{}", seen.place.id(), seen.pid, seen.started.count()),
           lenient_dump(facts)};
 }
@@ -45,7 +44,6 @@ std::optional<ProcessSighting> process_sighting_of(const Sighting& sighting) {
     seen.surely_since = UnixTime(facts.at("surely_since").get<std::int64_t>());
     seen.job = UnixTime(facts.at("job").get<std::int64_t>());
     seen.seen_at = Uptime(facts.at("seen_at").get<std::int64_t>());
-    seen.worker_namespace = facts.value("worker_namespace", "");
     return seen;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

@@ -54,8 +54,6 @@ struct ProcessSighting {
   // The job with this `started_at` already existed at `seen_at`, whatever any wall clock shows.
   UnixTime job{};
   Uptime seen_at{};
-  // The PID namespace that the job stated, if any. Empty in the sightings of 1.1.0.
-  std::string worker_namespace{};
 };
 
 Sighting to_sighting(const ProcessSighting& seen);

@@ -65,7 +65,7 @@ class ProcessCase {
       if (known != nullptr && known->since <= job_time_) continue;
       ruling.record.push_back({here_, process.pid, process.started, earliest(process.started),
                                shared, host_.clocks.latest(process.started), job_time_,
-                               host_.uptime, worker_.pid_namespace});
+                               host_.uptime});
     }
     if (!stated_ && (shared || ruling.candidates.front().in_container)) {
       ruling.answer =
@@ -167,15 +167,6 @@ class ProcessCase {
                        });
   }
 
-  // With a supervisor on the host, the workers of all its containers may have one name and PID.
-  // Only their stated namespaces tell their sightings apart.
-  bool seen_in_own_namespace() const {
-    return std::ranges::any_of(pid_.sightings, [&](const ProcessSighting& seen) {
-      return concerns_job(seen) && is_visible_place(seen.place, here_) &&
-             (worker_.pid_namespace.empty() || seen.worker_namespace == worker_.pid_namespace);
-    });
-  }
-
   // Whether a sighting in another place can be from before a reboot or a container restart.
   bool is_from_predecessor(const ProcessSighting& seen) const {
     const bool older = seen.place.boot_id == here_.boot_id ? seen.started < here_.created
@@ -216,7 +207,9 @@ class ProcessCase {
         job_time_ <= host_.now) {
       return true;
     }
-    if (job_predates_place() || seen_in_own_namespace()) return false;
+    // With a supervisor on the host, a sighting may be of another container: their workers often
+    // have the same PID, and a new container may get the namespace number of an earlier one.
+    if (job_predates_place() || (seen_here() && !process.in_container)) return false;
     return earliest(process.started) <= job_time_ + pid_reuse_min;
   }
 
