@@ -5,7 +5,7 @@
 -- has written the row since it was taken, and so may be executing it. A holder is an incarnation of
 -- "ql3 run", or '' for any other process. A job is requeued only when every holder is dead.
 
--- Revision: 3
+-- Revision: 4
 -- Max-deaths: 5
 
 -- Section: notes

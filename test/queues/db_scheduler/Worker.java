@@ -1,4 +1,4 @@
-// A db-scheduler application with one task. test/t/lib/libraries.py describes the commands.
+// A db-scheduler application with one task. test/sources/suite/sources.py describes the commands.
 import com.github.kagkarlsson.scheduler.Scheduler;
 import com.github.kagkarlsson.scheduler.SchedulerClient;
 import com.github.kagkarlsson.scheduler.task.helper.Tasks;
@@ -36,7 +36,7 @@ public class Worker {
     var task = Tasks.oneTime("hold").execute((instance, context) -> hold(instance.getId()));
     if (words[0].equals("install")) database.getConnection().createStatement().execute(TABLE);
     if (words[0].equals("work")) {
-      Scheduler.create(database, task).threads(4).pollingInterval(Duration.ofSeconds(1)).build().start();
+      Scheduler.create(database, task).threads(Integer.parseInt(System.getenv("SLOTS"))).pollingInterval(Duration.ofSeconds(1)).build().start();
       return;
     }
     var client = SchedulerClient.Builder.create(database, task).build();

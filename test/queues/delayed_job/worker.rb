@@ -1,4 +1,4 @@
-# An Active Record application with one job. test/t/lib/libraries.py describes the commands.
+# An Active Record application with one job. test/sources/suite/sources.py describes the commands.
 require "active_record"
 require "delayed_job_active_record"
 require "erb"

@@ -1,4 +1,4 @@
-"""A Django project with one task. test/t/lib/libraries.py describes the commands."""
+"""A Django project with one task. test/sources/suite/sources.py describes the commands."""
 
 import os
 import sys

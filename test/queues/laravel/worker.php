@@ -1,5 +1,5 @@
 <?php
-// A Laravel application with one job. test/t/lib/libraries.py describes the commands.
+// A Laravel application with one job. test/sources/suite/sources.py describes the commands.
 require 'Illuminate/autoload.php';
 
 use Illuminate\Contracts\Debug\ExceptionHandler;

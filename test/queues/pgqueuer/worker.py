@@ -1,4 +1,4 @@
-"""A pgqueuer application with one entrypoint. test/t/lib/libraries.py describes the commands."""
+"""A pgqueuer application with one entrypoint. test/sources/suite/sources.py describes the commands."""
 
 import asyncio
 import os
@@ -9,9 +9,20 @@ from pathlib import Path
 import asyncpg
 from pgqueuer import AsyncpgDriver, Queries, QueueManager
 
+held = set()
+
+
+class QueriesWithSlots(Queries):
+    """The library's own limit cannot be less than two jobs."""
+
+    async def dequeue(self, **options):
+        jobs = await super().dequeue(**options) if len(held) < int(os.environ["SLOTS"]) else []
+        held.update(job.id for job in jobs)
+        return jobs
+
 
 async def main(command, *jobs):
-    queries = Queries(AsyncpgDriver(await asyncpg.connect(os.environ["DATABASE_URL"])))
+    queries = QueriesWithSlots(AsyncpgDriver(await asyncpg.connect(os.environ["DATABASE_URL"])))
     if command == "install":
         await queries.install()
     for job in jobs:
@@ -27,6 +38,7 @@ async def main(command, *jobs):
             print(os.environ["WORKER"], file=starts)
         while not Path(f"{name}.finish").exists():
             await asyncio.sleep(0.1)
+        held.remove(job.id)
 
     # Neither polling nor pgqueuer's own recovery may start a job during the test.
     hour = timedelta(hours=1)

@@ -1,4 +1,4 @@
-"""A real queue or a plain table with wrapped workers, supervised with or without the extension.
+"""Procrastinate with wrapped workers, supervised with or without the extension.
 
 The jobs and their files are those of wrapped_queue.py.
 """
@@ -7,24 +7,14 @@ import itertools
 import json
 import os
 import re
-import sys
 import traceback
 from pathlib import Path
 
 import tap
 from incident import Visitor
 from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, until
-from wrapped_queue import INSTALLED, SOURCES, worker_command
+from wrapped_queue import INSTALLED, worker_command
 
-# For each queue: the ID of the job with a name, and how to leave it no further attempt.
-STATEMENTS = {
-    "graphile_worker": ("SELECT id FROM graphile_worker._private_jobs WHERE payload ->> 'job' = %s",
-                        "UPDATE graphile_worker._private_jobs SET max_attempts = 1 WHERE id = %s"),
-    "pg_boss": ("SELECT id FROM pgboss.job WHERE data ->> 'job' = %s", "UPDATE pgboss.job SET retry_limit = 0 WHERE id = %s"),
-    "procrastinate": ("SELECT id FROM procrastinate_jobs WHERE args ->> 'job' = %s", None),
-    "river": ("SELECT id FROM river_job WHERE args ->> 'job' = %s", "UPDATE river_job SET max_attempts = 1 WHERE id = %s"),
-    "tasks": ("SELECT id FROM tasks WHERE id = %s", None)}
-TABLE = ("--table", "tasks", "--running", "status = 'running'", "--requeue", "status = 'queued'", "--fail", "status = 'failed'")
 numbers = itertools.count()
 
 
@@ -52,8 +42,6 @@ class StopSite:
         self.environment = {"PGHOST": server.host, "PGPORT": server.port, "PGUSER": "app", "PGDATABASE": database,
                             "DATABASE_URL": f"postgres:///{database}", "GRACEFUL": "1",
                             "QL3_STATE_DIR": self.folder / "state", "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH}
-        if kind == "tasks":
-            self.db.rows("CREATE TABLE tasks (id text PRIMARY KEY, status text NOT NULL DEFAULT 'queued')")
 
     def __enter__(self):
         return self
@@ -78,26 +66,17 @@ class StopSite:
 
     def add(self, *jobs):
         """Returns their IDs."""
-        if self.kind == "tasks":
-            self.db.rows("INSERT INTO tasks SELECT unnest(%s)", list(jobs))
-        else:
-            adding = self.start(INSTALLED / self.kind / "worker", "add", *jobs)
-            assert adding.wait(120) == 0, adding.output()
-        return [str(self.db.value(STATEMENTS[self.kind][0], job)) for job in jobs]
-
-    def last_attempt(self, job_id):
-        if statement := STATEMENTS[self.kind][1]:
-            self.db.rows(statement, job_id)
+        adding = self.start(INSTALLED / self.kind / "worker", "add", *jobs)
+        assert adding.wait(120) == 0, adding.output()
+        return [str(self.db.value("SELECT id FROM procrastinate_jobs WHERE args ->> 'job' = %s", job)) for job in jobs]
 
     def watch(self, *options):
-        watcher = self.start(PROGRAM, "watch", "--yes", "--recheck", "1s", *(TABLE if self.kind == "tasks" else ()), *options)
+        watcher = self.start(PROGRAM, "watch", "--yes", "--recheck", "1s", *options)
         watcher.expect("supervising as")
         return watcher
 
-    def work(self, name, slots, program=PROGRAM):
-        command = [sys.executable, SOURCES / "table_worker.py"] if self.kind == "tasks" else worker_command(self.kind)
-        tagging = ("--tag-url", "DATABASE_URL") if self.kind == "pg_boss" else ()
-        return self.start(program, "run", "--no-freeze", "--lease", "18s", *tagging, "--", *command, str(slots), WORKER=name)
+    def work(self, name, slots):
+        return self.start(PROGRAM, "run", "--no-freeze", "--lease", "18s", "--", *worker_command(self.kind), str(slots), WORKER=name)
 
     def own(self, name):
         """The qualified name of one of ql3's relations."""

@@ -1,0 +1,81 @@
+"""ql3 requeue --stop-worker."""
+
+import signal
+
+from release import build_cli
+from suite import needs_slots, scenario, send, until
+
+# A renewal, and so a check for requests, every second.
+QUICK = ("--no-freeze", "--lease", "6s")
+PATIENT = ("--no-freeze", "--lease", "18s")
+
+
+@scenario()
+def wrapper_of_1_1_0(site):
+    site.supervise()
+    worker = site.hold("old", "job", options=PATIENT, program=build_cli("eea99a7"))
+    command = site.stop_worker("job", "0s")
+    site.same(command.wait(120), 1, "the request fails")
+    site.has(command.output(), "old_wrapper: ql3 cannot stop the worker", "the command reports why")
+    site.finish("job")
+    site.same([worker.poll(), site.starts("job")], [None, ["old"]], "the worker keeps running, and finishes the job")
+
+
+@scenario()
+def job_finishes_first(site):
+    site.supervise()
+    worker = site.hold("a", "job", options=PATIENT)
+    site.await_renewal(worker)
+    keeper = worker.tree()[1:2]
+    send(keeper, signal.SIGSTOP)
+    # The wrapper cannot renew while it is held, and a loaded machine must not make that matter.
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET lease = '1 hour'")
+    command = site.stop_worker("job", "0s")
+    command.expect("takes the request")
+    site.finish("job")
+    site.same([command.wait(120), f"{site.ids['job']} cancelled" in command.output()], [1, True], "the request is cancelled")
+    send(keeper, signal.SIGCONT)
+    until(lambda: site.db.value(f"SELECT outcome FROM {site.own('stops')}") == "cancelled", "the wrapper's check")
+    site.same([worker.poll(), "stopping the worker" in worker.output()], [None, False], "the worker is left alone")
+
+
+@scenario(needs_slots,
+          lambda source, _: "the test's worker exits at once on SIGTERM" if source.signs_once else None,
+          ci=["graphile_worker", "pg_boss", "procrastinate", "river", "tasks"])
+def hung_job(site):
+    site.supervise()
+    hung, short, other = site.add("hung", "short", "other")
+    worker = site.hold("a", "hung", "short", "other", options=PATIENT)
+    site.await_renewal(worker)
+    site.work("b", slots=3)
+    # The long grace period lets the short job finish on any machine. The second request ends it.
+    patient = site.stop_worker("hung", "10m")
+    worker.expect("stopping the worker")
+    site.ok({short, other} <= set(patient.output().split()), "the command lists the worker's other jobs", patient.output())
+    site.finish("short")
+    site.same([site.starts("hung"), worker.poll()], [["a"], None], "the hung job is not restarted while its worker lives")
+    hasty = site.stop_worker("hung", "200ms", QL3_STATE_DIR=site.folder / "another host")
+    site.same([[each.wait(120), f"{hung} requeued\n" in each.output()] for each in (patient, hasty)], [[0, True]] * 2,
+              "both requests report the requeue")
+    site.same(worker.wait(120), 137, "the worker is killed after the grace period")
+    site.await_start("b", "hung", "other")
+    site.same([site.starts(job) for job in ("hung", "other", "short")], [["a", "b"], ["a", "b"], ["a"]],
+              "the short job finished, and the others ran again without an overlap")
+    site.same(site.db.rows(f"SELECT split_part(job_id, '/', 1), deaths FROM {site.own('deaths')}"), [(hung, 1)],
+              "only the named job is charged a death")
+    site.same([(event["actor"], event["id"], event["reason"]) for event in site.audit("stop_worker")],
+              [("app", hung, "it hangs")] * 2, "each request is audited once")
+
+
+@scenario(needs_slots, lambda source, _: None if source.last_attempt else "the table stores no attempt limit",
+          lambda source, _: "not yet" if source.kind == "tasks" else None,
+          ci=["graphile_worker", "pg_boss", "river"])
+def bystander_on_its_last_attempt(site):
+    site.supervise()
+    site.add("hung", "last")
+    site.last_attempt("last")
+    worker = site.hold("a", "hung", "last", options=QUICK)
+    site.await_renewal(worker)
+    site.stop_worker("hung", "0s").wait(120)
+    site.hold("b", "hung", "last")
+    site.same(site.starts("last"), ["a", "b"], "it runs again")

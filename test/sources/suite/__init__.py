@@ -1,0 +1,7 @@
+"""The sources' suite: each guarantee is one scenario, and runs with every source under both supervisors."""
+
+from wrapped import PROGRAM, send, until
+
+from suite.cells import needs_failed_state, needs_slots, only, only_tables, scenario
+
+__all__ = ["PROGRAM", "needs_failed_state", "needs_slots", "only", "only_tables", "scenario", "send", "until"]

@@ -1,0 +1,150 @@
+"""Finds the scenarios, selects cells and runs them. A cell is one scenario with one source in one mode."""
+
+import argparse
+import concurrent.futures
+import contextlib
+import importlib
+import os
+import time
+import traceback
+import zlib
+from dataclasses import dataclass
+from pathlib import Path
+
+import tap
+
+from suite.site import MissingPrivilege, Server, Site
+from suite.sources import SOURCES, Source
+
+MODES = ("supervise", "watch")
+SCENARIOS = []
+
+
+@dataclass(frozen=True)
+class Scenario:
+    name: str
+    play: object
+    unless: tuple
+    ci: object
+
+
+@dataclass(frozen=True)
+class Cell:
+    scenario: Scenario
+    source: Source
+    mode: str
+
+    def __str__(self):
+        return f"{self.scenario.name} {self.source.kind} {self.mode}"
+
+    def obstacle(self):
+        return next(filter(None, (rule(self.source, self.mode) for rule in self.scenario.unless)), None)
+
+
+def scenario(*unless, ci=None):
+    """Declares a scenario, a function of a Site.
+
+    Each of `unless` takes a source and a mode, and returns why that cell does not apply, if it does not.
+    CI runs one cell of the scenario. With `ci`, it runs one for each of those kinds, or for every source if that is "all".
+    """
+    def declare(play):
+        SCENARIOS.append(Scenario(f"{play.__module__.rpartition('.')[2]}.{play.__name__}", play, unless, ci))
+        return play
+    return declare
+
+
+def only(*names, because):
+    """Limits a scenario to these kinds, or to this mode."""
+    return lambda source, mode: None if source.kind in names or mode in names else because
+
+
+def only_tables(source, _):
+    return None if source.is_table else "the preset does not use the options and holders of --table"
+
+
+def needs_slots(source, _):
+    return None if source.has_slots else "a worker runs one job at a time"
+
+
+def needs_failed_state(source, _):
+    return None if source.can_fail else "ql3 cannot fail this source's jobs"
+
+
+def cells_of(each):
+    return [Cell(each, source, mode) for source in SOURCES for mode in MODES]
+
+
+def ci_cells(each):
+    """A checksum of the names chooses, so that a new scenario changes no other's cell."""
+    cells = [cell for cell in cells_of(each) if not cell.obstacle()]
+    kinds = dict.fromkeys(cell.source.kind for cell in cells) if each.ci == "all" else each.ci
+    groups = [[cell for cell in cells if cell.source.kind == kind] for kind in kinds] if kinds else [cells]
+    return [group[zlib.crc32(str(group[0]).encode()) // 7 % len(group)] for group in groups]
+
+
+def select(words, everything):
+    """Words name scenarios, their files, sources and modes. A part that no word names is unrestricted."""
+    def parts(cell):
+        return {cell.scenario.name, *cell.scenario.name.split(".")}, {cell.source.kind, cell.source.preset}, {cell.mode}
+
+    cells = [cell for each in SCENARIOS for cell in (cells_of if everything else ci_cells)(each)]
+    known = [set().union(*names) for names in zip(*(parts(cell) for each in SCENARIOS for cell in cells_of(each)), strict=True)]
+    if unknown := set(words).difference(*known):
+        raise SystemExit(f"no scenario, source or mode is named {', '.join(sorted(unknown))}")
+    return [cell for cell in cells
+            if all(not names & set(words) or own & set(words) for names, own in zip(known, parts(cell), strict=True))]
+
+
+def run(server, cell):
+    """Returns the cell's checks and its duration."""
+    if not cell.source.is_installed():
+        return [(True, "# SKIP not installed; run make tools", "")], 0
+    started = time.monotonic()
+    try:
+        site = Site(server, cell.source, cell.mode)
+    except Exception:
+        return [(False, "the database is created", traceback.format_exc())], 0
+    with contextlib.closing(site):
+        try:
+            cell.scenario.play(site)
+            assert site.checks, "the scenario checks nothing"
+        except MissingPrivilege as error:
+            site.ok(True, f"# SKIP {error}")
+        except Exception:
+            logs = (f"--- {' '.join(map(str, each.args))[:150]}\n{each.output()[-900:]}" for each in site.processes[-12:])
+            site.ok(False, "the scenario reaches its end", "\n".join([traceback.format_exc(), *logs]))
+    server.execute(f"DROP DATABASE {site.database} WITH (FORCE)")
+    return site.checks, time.monotonic() - started
+
+
+def main():
+    parser = argparse.ArgumentParser(description="Without arguments, runs the cells of CI.")
+    parser.add_argument("words", nargs="*", default=os.environ.get("CELLS", "").split(),
+                        help="run every cell of these scenarios, scenario files, sources and modes (default: $CELLS)")
+    parser.add_argument("--all", action="store_true", help="run every cell")
+    parser.add_argument("--list", action="store_true", help="print the cells instead of running them")
+    parser.add_argument("--jobs", type=int, default=2, help="cells at a time")
+    arguments = parser.parse_args()
+    for path in sorted(Path(__file__).parents[1].glob("scenarios/*.py")):
+        importlib.import_module(f"scenarios.{path.stem}")
+
+    cells = select(arguments.words, arguments.all or bool(arguments.words))
+    applicable = [cell for cell in cells if not cell.obstacle()]
+    for cell in cells:
+        if cell.obstacle():
+            tap.note(f"{cell} does not apply: {cell.obstacle()}")
+        elif arguments.list:
+            print(cell)
+    tap.note(f"{len(applicable)} cells of {len({cell.scenario for cell in cells})} scenarios; {len(cells) - len(applicable)} do not apply")
+    if arguments.list:
+        return
+
+    server = Server()
+    for source in {cell.source for cell in applicable if cell.source.is_installed()}:
+        source.worker(1)  # builds it, which two cells must not do at once
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+        for cell, (checks, seconds) in zip(applicable, pool.map(lambda cell: run(server, cell), applicable), strict=True):
+            for good, name, detail in checks:
+                tap.ok(good, f"{cell}: {name}", detail)
+            tap.note(f"{cell} took {seconds:.0f} s")
+    tap.done()

@@ -1,0 +1,242 @@
+"""What a scenario works with: a database that has one source, its workers and a supervisor."""
+
+import contextlib
+import functools
+import itertools
+import json
+import signal
+import subprocess
+import threading
+from pathlib import Path
+
+import tap
+from tcp_proxy import TcpProxy
+from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, until, vanish
+
+numbers = itertools.count()
+
+
+class MissingPrivilege(Exception):
+    """The machine does not permit what the scenario needs."""
+
+
+@functools.cache
+def may_name_hosts():
+    return subprocess.run(["unshare", "--uts", "hostname", "web"], check=False, capture_output=True).returncode == 0
+
+
+class Server(tap.Throwaway):
+    def __init__(self):
+        super().__init__("sources", "fsync=off", "max_connections=200")
+        # The server's user can reach this copy of the programs, wherever the source tree is.
+        self.programs = Path(Path(self.data, "postmaster.opts").read_text().partition(' "')[0]).parent
+        self.proxy = TcpProxy(self)  # JDBC cannot use a socket
+        self.templates, self.lock = set(), threading.Lock()
+        self.execute("CREATE ROLE app LOGIN")
+
+    def execute(self, statement):
+        with contextlib.closing(Session(dsn_of(self)).connection) as connection:
+            connection.cursor().execute(statement)
+
+    def template(self, source):
+        name = f"template_{source.kind}"
+        with self.lock:
+            if name not in self.templates:
+                self.execute(f"DROP DATABASE IF EXISTS {name}")
+                with contextlib.closing(Site(self, source, "watch", name, "template1")) as site:
+                    site.admin.rows("ALTER SCHEMA public OWNER TO app")
+                    source.install(site)
+                self.templates.add(name)
+        return name
+
+
+class Worker(Logged):
+    """A worker, with its wrapper if it has one."""
+
+    def kill(self):
+        """Kills the worker alone, so that the wrapper records its exit."""
+        send(self.tree()[2:3], signal.SIGKILL)  # the wrapper has two processes
+        self.wait(90)
+
+    def vanish(self):
+        """Kills the worker together with its wrapper, as the end of a container or a host does."""
+        vanish(self.tree())
+        self.wait(90)
+
+
+class Site:
+    """Jobs are given by name. `db` is a session of the application, and `admin` one of a superuser."""
+
+    def __init__(self, server, source, mode, database=None, template=None):
+        self.server, self.source, self.mode, self.kind = server, source, mode, source.kind
+        self.database = database or f"site_{next(numbers)}"
+        self.processes, self.sessions, self.checks, self.ids = [], [], [], {}
+        self.folder = SCRATCH / self.database
+        self.folder.mkdir(exist_ok=True)
+        server.execute(f"CREATE DATABASE {self.database} OWNER app TEMPLATE {template or server.template(source)}")
+        self.admin, self.db = self.connect("postgres"), self.connect()
+        if mode == "supervise":
+            self.admin.rows("CREATE EXTENSION ql3;"
+                            "SELECT ql3.ql3_grant('app', profile) FROM unnest('{runtime,observer,operator}'::text[]) AS profile")
+        url = f"postgresql://app@127.0.0.1:{server.proxy.port}/{self.database}"
+        if source.kind == "db_scheduler":
+            url = f"jdbc:postgresql://127.0.0.1:{server.proxy.port}/{self.database}?user=app"
+        self.environment = {
+            "PGHOST": server.host, "PGPORT": server.port, "PGUSER": "app", "PGDATABASE": self.database, "DATABASE_URL": url,
+            "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
+            "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20"}
+
+    def close(self):
+        for process in self.processes:
+            if "watch" in process.args and process.poll() is None:
+                process.terminate()  # it stops its private server
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(90)
+            process.end()
+        for session in self.sessions:
+            session.connection.close()
+
+    # The database
+
+    def connect(self, user="app", **options):
+        self.sessions.append(Session(dsn_of(self.server, user, self.database), **options))
+        return self.sessions[-1]
+
+    def sql(self, statement, **values):
+        with self.db.connection.cursor() as cursor:
+            cursor.execute(statement, values or None)
+            return cursor.fetchall() if cursor.description else []
+
+    def own(self, name):
+        """The qualified name of one of ql3's objects, such as "source" or "incarnations"."""
+        return f"ql3_queue_{self.kind}.ql3_{self.kind}_{name}"
+
+    # Commands
+
+    def start(self, *command, kind=Logged, **environment):
+        self.processes.append(kind(command, env=self.environment | environment, cwd=self.folder))
+        return self.processes[-1]
+
+    def execute(self, *command, codes=(0,), **environment):
+        """Returns stdout and stderr together. With codes=None, any exit status is accepted."""
+        process = self.start(*command, **environment)
+        assert process.wait(150) in (codes or range(256)), f"{command} exited with {process.returncode}: {process.output()}"
+        return process.output()
+
+    def ql3(self, *words, **options):
+        return self.execute(PROGRAM, *words, **options)
+
+    def json(self, *words, **options):
+        return json.loads(self.ql3("--log-level", "error", *words, "--json", **options))
+
+    def attach(self, *options):
+        """Attaches the source, or changes its options. Under "watch", the watcher must have installed it."""
+        return self.ql3("attach", *(("--kind", self.kind) if self.is_attached() and self.source.is_table
+                                    else self.source.attach_options), "--yes", *options)
+
+    def is_attached(self):
+        return self.db.value("SELECT to_regclass(%s) IS NOT NULL", self.own("source"))
+
+    def supervise(self, *options, attach=(), **environment):
+        """Attaches the source with the options `attach`, and starts the mode's supervisor with `options`."""
+        if "--recheck" not in options:
+            options += ("--recheck", "1s")
+        if self.mode == "supervise":
+            self.attach(*attach)
+            command = ("supervise",)
+        else:
+            if attach:
+                self.attach(*attach, "--install-only")
+            command = ("watch", "--yes", *(() if self.is_attached() else self.source.watch_options))
+        self.supervisor = self.start(PROGRAM, *command, *options, **environment)
+        self.supervisor.expect("supervising as")
+        return self.supervisor
+
+    # Workers
+
+    def work(self, name, *options, slots=1, host=None, program=PROGRAM, **environment):
+        """Starts a worker under "ql3 run OPTIONS" (default: --no-freeze), or unwrapped with program=None. Names must be unique."""
+        command = self.source.worker(slots)
+        if program:
+            tagging = ("--tag-url", "DATABASE_URL") if self.source.needs_tag_url else ()
+            command = [program, "run", *(options or ("--no-freeze",)), *tagging, "--", *command]
+        if host:
+            if not may_name_hosts():
+                raise MissingPrivilege("unshare is not permitted")
+            command = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, *command]
+        return self.start(*command, kind=Worker, WORKER=name, **environment)
+
+    def hold(self, name, *jobs, options=(), **keywords):
+        """Enqueues the jobs, and returns a new worker that runs all of them. No other worker may have a free slot."""
+        self.add(*(job for job in jobs if job not in self.ids))
+        worker = self.work(name, *options, slots=len(jobs), **keywords)
+        self.await_start(name, *jobs)
+        return worker
+
+    def incarnation(self, worker, column):
+        return self.db.value(f"SELECT {column} FROM {self.own('incarnations')} WHERE pid = %s ORDER BY started_at DESC", worker.pid)
+
+    def await_renewal(self, worker):
+        """Waits until the wrapper has renewed its lease, and has asked for stop requests."""
+        until(lambda: self.incarnation(worker, "stoppable"), "the wrapper's first renewal")
+
+    # Jobs
+
+    def add(self, *jobs):
+        """Returns their IDs. Without a free slot in a worker, no job can be gone before it is looked up."""
+        if jobs:
+            self.source.add(self, jobs)
+        for job in jobs:
+            self.ids[job] = str(self.sql(self.source.find, name=job)[0][0])
+        return [self.ids[job] for job in jobs]
+
+    def last_attempt(self, job):
+        self.sql(self.source.last_attempt, id=self.ids[job])
+
+    def state(self, job):
+        """waiting, running, failed or done."""
+        rows = self.sql(self.source.state, id=self.ids[job])
+        return rows[0][0] if rows else "done"
+
+    def listed(self, job, columns):
+        """These columns of the job's row in the source view, or None."""
+        rows = self.db.rows(f"SELECT {columns} FROM {self.own('source')} WHERE id::text = %s", self.ids[job])
+        return rows[0] if rows else None
+
+    def starts(self, job):
+        """The workers that have started the job, in order."""
+        path = self.folder / job
+        names = path.read_text().split("\n")[:-1] if path.exists() else []
+        return names if self.source.signs_once else [name for name, _ in itertools.groupby(names)]
+
+    def await_start(self, worker, *jobs):
+        until(lambda: all(worker in self.starts(job) for job in jobs), f"{jobs} to start in {worker}")
+
+    def await_state(self, job, *states):
+        until(lambda: self.state(job) in states, f"{job} to be {' or '.join(states)}")
+
+    def finish(self, *jobs):
+        """Lets the jobs end, and waits until the queue has recorded that."""
+        for job in jobs:
+            (self.folder / f"{job}.finish").touch()
+        for job in jobs:
+            self.await_state(job, "done")
+
+    def stop_worker(self, job, grace, **environment):
+        return self.start(PROGRAM, "--log-level", "info", "requeue", self.kind, self.ids[job], "--stop-worker", "--grace", grace,
+                          "--reason", "it hangs", "--yes", **environment)
+
+    def audit(self, action):
+        events = map(json.loads, self.ql3("--log-level", "error", "audit", "--json").splitlines())
+        return [event for event in events if event.get("action") == action]
+
+    # Checks, which the runner prints when the cell has ended
+
+    def ok(self, good, name, detail=""):
+        self.checks.append((bool(good), name, detail))
+
+    def same(self, got, wanted, name):
+        self.ok(got == wanted, name, f"got    {got!r}\nwanted {wanted!r}")
+
+    def has(self, text, part, name):
+        self.ok(part in text, name, f"{part!r} is not in:\n{text}")
