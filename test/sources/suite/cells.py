@@ -20,7 +20,7 @@ MODES = ("supervise", "watch")
 SCENARIOS = []
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Scenario:
     name: str
     play: object
