@@ -151,6 +151,9 @@ check-static check-lint check-unit check-regress check-isolation check-quick che
 check-model: deps-world ## every run and mutant of the protocol's models; check-world has a sample
 	@QL3_MODEL=all test/t/model
 
+check-sources: deps-world pgroot tools ## every scenario with every source; check-world has a sample
+	@test/t/sources --all
+
 MAJORS ?=
 check-matrix: tools ## the extension and the presets on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
 	+@$(again) client
@@ -232,4 +235,4 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
-	check-model check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help
+	check-model check-sources check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help
