@@ -39,7 +39,7 @@ item_name read_item(const arguments& given) {
 }
 
 identity read_identity(const arguments& given, int action_position, int arguments_position) {
-  identity what{given.text(action_position, "action"), given.datum(arguments_position, "arguments")};
+  identity what{given.text(action_position, "action"), given.datum(arguments_position, "arguments", JSONBOID)};
   check_kind(what.action, "action");
   struct measured {
     bool object;

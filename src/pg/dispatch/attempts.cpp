@@ -16,8 +16,7 @@ constexpr char unreleased[] = "dispatches_unreleased_idx";
 constexpr int unreleased_max = 100;
 
 bool has_state(TupleTableSlot* row, dispatch_state st) {
-  bool null;
-  return text_of(slot_getattr(row, attempt_state, &null)) == to_text(st);
+  return slot_columns<attempt_layout>(row).text(attempt_state) == to_text(st);
 }
 bool is_null(TupleTableSlot* row, int column) { return slot_attisnull(row, column); }
 
@@ -53,26 +52,26 @@ HeapTuple find(const char* index, const index_keys& key, row_test wanted = nullp
 
 std::optional<attempt_row> read(HeapTuple found) {
   if (found == nullptr) return std::nullopt;
-  row_columns const at(found, dispatches());
+  row_columns<attempt_layout> const at(found, dispatches());
   if (at.number16(attempt_protocol) > protocol_known)
     throw error(sqlstate::feature_not_supported, "a dispatch was written by a later version of ql3",
                 "Install the library of that version, then ALTER EXTENSION ql3 UPDATE.")
         .named("other_version");
   attempt_row row{};
   row.row = found;
-  row.attempt = uuid_of(at.datum(attempt_id));
+  row.attempt = at.uuid(attempt_id);
   row.attempt_no = at.number32(attempt_number);
   std::optional<dispatch_state> const st = parse_dispatch_state(at.text(attempt_state));
   if (!st) throw error(sqlstate::internal_error, "unknown state in ql3.dispatches");
   row.action = at.maybe_text(attempt_action);
   if (at.has(attempt_arguments)) {
-    Datum const document = at.datum(attempt_arguments);
+    Datum const document = at.document(attempt_arguments);
     row.arguments = call([&] { return JsonbPGetDatum(DatumGetJsonbP(document)); });
   }
   row.writer = at.text(attempt_writer);
   row.token_digest = at.maybe_digest(attempt_token_digest);
   row.permit_digest = at.maybe_digest(attempt_permit_digest);
-  row.lineage = uuid_of(at.datum(attempt_lineage));
+  row.lineage = at.uuid(attempt_lineage);
   row.claimed_at = at.time(attempt_claimed_at);
   row.permitted_at = at.maybe_time(attempt_permitted_at);
   row.observe_after = at.number(attempt_observe_after);
@@ -112,8 +111,8 @@ void set_facts(changes& to, const attempt_facts& facts) {
 }  // namespace
 
 own_table& dispatches() {
-  static constexpr own_table::description what{"dispatches", "dispatches_pkey", attempt_column_names,
-                                               attempt_columns_end - 1, 1};
+  static constexpr own_table::description what{"dispatches", "dispatches_pkey", attempt_layout, attempt_columns_end - 1,
+                                               1};
   return session::present().table(what);
 }
 
@@ -182,7 +181,7 @@ int count_unreleased(const item_name& name) {
 std::optional<item_name> item_of_attempt(const uuid_value& attempt) {
   HeapTuple const found = find(of_attempt, index_keys().uuid(uuid_datum(attempt)));
   if (found == nullptr) return item_of_conflicting_tombstone(attempt);
-  row_columns const at(found, dispatches());
+  row_columns<attempt_layout> const at(found, dispatches());
   return item_name{at.text(attempt_request_uid), at.text(attempt_item)};
 }
 

@@ -47,12 +47,16 @@ enum attempt_column : int {
   attempt_protocol, attempt_columns_end
 };
 
-inline constexpr const char* attempt_column_names[] = {
-    "attempt", "request_uid", "item", "attempt_no", "state", "action", "arguments", "writer", "token_digest",
-    "permit_digest", "lineage", "claimed_at", "permitted_at", "observe_after", "observe_at", "writer_outcome",
-    "judged_outcome", "override_outcome", "concluded_at", "contradicted", "disagrees", "detail", "protocol"};
+inline constexpr column_type attempt_layout[] = {
+    {"attempt", UUIDOID}, {"request_uid", TEXTOID}, {"item", TEXTOID}, {"attempt_no", INT4OID}, {"state", TEXTOID},
+    {"action", TEXTOID}, {"arguments", JSONBOID}, {"writer", TEXTOID}, {"token_digest", BYTEAOID},
+    {"permit_digest", BYTEAOID}, {"lineage", UUIDOID}, {"claimed_at", TIMESTAMPTZOID},
+    {"permitted_at", TIMESTAMPTZOID}, {"observe_after", INT8OID}, {"observe_at", TIMESTAMPTZOID},
+    {"writer_outcome", TEXTOID}, {"judged_outcome", TEXTOID}, {"override_outcome", TEXTOID},
+    {"concluded_at", TIMESTAMPTZOID}, {"contradicted", BOOLOID}, {"disagrees", BOOLOID}, {"detail", TEXTOID},
+    {"protocol", INT2OID}};
 // clang-format on
-static_assert(sizeof attempt_column_names / sizeof *attempt_column_names == attempt_columns_end - 1);
+static_assert(std::size(attempt_layout) == attempt_columns_end - 1);
 
 // REQUIRES: inside in_session().
 own_table& dispatches();

@@ -84,7 +84,7 @@ Datum halt_dispatch(FunctionCallInfo fcinfo) {
 Datum unhalt_dispatch(FunctionCallInfo fcinfo) {
   require_writable("ql3_unhalt_dispatch");
   arguments const given(fcinfo);
-  uuid_value const halt = uuid_of(given.datum(0, "halt"));
+  uuid_value const halt = given.uuid(0, "halt");
   std::string_view const reason = given.reason(1);
   bool const ended = in_session([&] {
     require_kind(operators, dispatch_kind);

@@ -35,7 +35,7 @@ void bring_back_attempts() {
   rows const found = attempts_ahead.run(params().time(later(clock, lease_max)).number(brought_back_max));
   for (int at = 0; at < found.size(); ++at)
     (void)change_if_free(
-        uuid_of(found.datum(at, 1)), [&](const item_name&, const attempt_row& row) { return is_ahead(row, clock); },
+        found.uuid(at, 1), [&](const item_name&, const attempt_row& row) { return is_ahead(row, clock); },
         [](const item_name& name, attempt_row row) {
           row.observe_at = statement_time();
           update_attempt(name, row);

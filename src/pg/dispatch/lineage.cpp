@@ -81,18 +81,12 @@ void each_row(const char* name, Snapshot snapshot, Each each) {
 enum lineage_column : int { lineage_id = 1, lineage_system, lineage_timeline, lineage_database, lineage_installation };
 
 // REQUIRES: inside a leaf.
-uuid_value uuid_at(TupleTableSlot* row, int column) {
-  bool null;
-  uuid_value read;
-  memcpy(read.bytes, DatumGetUUIDP(slot_getattr(row, column, &null))->data, sizeof read.bytes);
-  return read;
-}
+uuid_value uuid_at(TupleTableSlot* row, int column) { return uuid_of(checked_column(row, column, UUIDOID)); }
 
 bool is_live(TupleTableSlot* row, const live_lineage& live) {
-  bool null;
-  return text_of(slot_getattr(row, lineage_system, &null)) == live.system_identifier &&
-         DatumGetInt64(slot_getattr(row, lineage_timeline, &null)) == live.timeline &&
-         DatumGetObjectId(slot_getattr(row, lineage_database, &null)) == live.database &&
+  return text_of(checked_column(row, lineage_system, TEXTOID)) == live.system_identifier &&
+         DatumGetInt64(checked_column(row, lineage_timeline, INT8OID)) == live.timeline &&
+         DatumGetObjectId(checked_column(row, lineage_database, OIDOID)) == live.database &&
          uuid_at(row, lineage_installation) == live.installation;
 }
 

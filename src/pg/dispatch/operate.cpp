@@ -63,7 +63,7 @@ std::string_view state_json(dispatch_state st) {
 Datum dispatch_override(FunctionCallInfo fcinfo) {
   require_writable("ql3_dispatch_override");
   arguments const given(fcinfo);
-  uuid_value const attempt = uuid_of(given.datum(0, "attempt"));
+  uuid_value const attempt = given.uuid(0, "attempt");
   std::string_view const expected_word = given.text(1, "expected_state");
   std::optional<dispatch_state> const expected = parse_dispatch_state(expected_word);
   if (!expected)

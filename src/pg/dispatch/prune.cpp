@@ -45,7 +45,7 @@ void forget_spent_tokens() {
   rows const surplus = surplus_tokens.run(params().number(spent_kept).number(spent_removed));
   for (int at = 0; at < surplus.size(); ++at)
     (void)change_if_free(
-        uuid_of(surplus.datum(at, 1)), [](const item_name&, const attempt_row& row) { return is_spent(row); },
+        surplus.uuid(at, 1), [](const item_name&, const attempt_row& row) { return is_spent(row); },
         [](const item_name&, const attempt_row& row) { dispatches().remove(row.row); });
 }
 
@@ -60,7 +60,7 @@ int prune_dispatches(instant cutoff, int most) {
         decided_rows.run(params().time(cutoff).time(after_time).add(uuid_datum(after)).number(window), window);
     for (int at = 0; at < found.size() && removed < most; ++at) {
       check_for_interrupts();
-      after = uuid_of(found.datum(at, 1));
+      after = found.uuid(at, 1);
       after_time = found.time(at, 2);
       bool const is_buried = change_if_free(
           after, [&](const item_name& name, const attempt_row& row) { return may_bury(name, row, cutoff); },

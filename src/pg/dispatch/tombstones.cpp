@@ -79,8 +79,7 @@ params key_of(const item_name& name) {
 }
 
 bool is_unreleased(TupleTableSlot* row) {
-  bool null;
-  return text_of(slot_getattr(row, tombstone_state, &null)) != to_text(dispatch_state::released);
+  return slot_columns<tombstone_layout>(row).text(tombstone_state) != to_text(dispatch_state::released);
 }
 bool has_identity(TupleTableSlot* row) { return !slot_attisnull(row, tombstone_identity_digest); }
 
@@ -94,7 +93,7 @@ HeapTuple find(const index_keys& key, row_test wanted = nullptr, pick which = pi
 
 std::optional<attempt_row> read(HeapTuple found) {
   if (found == nullptr) return std::nullopt;
-  row_columns const at(found, tombstones());
+  row_columns<tombstone_layout> const at(found, tombstones());
   if (at.number16(tombstone_protocol) > protocol_known)
     throw error(sqlstate::feature_not_supported, "a tombstone was written by a later version of ql3",
                 "Install the library of that version, then ALTER EXTENSION ql3 UPDATE.")
@@ -102,7 +101,7 @@ std::optional<attempt_row> read(HeapTuple found) {
   attempt_row row{};
   row.row = found;
   row.is_tombstone = true;
-  row.attempt = uuid_of(at.datum(tombstone_attempt));
+  row.attempt = at.uuid(tombstone_attempt);
   row.attempt_no = at.number32(tombstone_number);
   row.writer = at.text(tombstone_writer);
   row.token_digest = at.maybe_digest(tombstone_token_digest);
@@ -126,14 +125,14 @@ std::optional<conflict> conflict_of(const uuid_value& attempt) {
   rows const found = conflicting.run(params().add(uuid_datum(attempt)));
   if (found.empty()) return std::nullopt;
   return conflict{{keep_text(found.text(0, 1)), keep_text(found.text(0, 2))},
-                  reinterpret_cast<const unsigned char*>(keep_text(text_of(found.datum(0, 3))).data())};
+                  reinterpret_cast<const unsigned char*>(keep_text(found.bytes(0, 3)).data())};
 }
 
 }  // namespace
 
 own_table& tombstones() {
-  static constexpr own_table::description what{"dispatch_tombstones", "dispatch_tombstones_pkey",
-                                               tombstone_column_names, tombstone_columns_end - 1, 3};
+  static constexpr own_table::description what{"dispatch_tombstones", "dispatch_tombstones_pkey", tombstone_layout,
+                                               tombstone_columns_end - 1, 3};
   return session::present().table(what);
 }
 
@@ -173,7 +172,8 @@ bool is_buried(const item_name& name, const unsigned char* token_digest, Snapsho
 
 const unsigned char* identity_of_tombstones(const item_name& name) {
   HeapTuple const found = find(of_item(name), has_identity, pick::least);
-  return found == nullptr ? nullptr : row_columns(found, tombstones()).maybe_digest(tombstone_identity_digest);
+  return found == nullptr ? nullptr
+                          : row_columns<tombstone_layout>(found, tombstones()).maybe_digest(tombstone_identity_digest);
 }
 
 void update_tombstone(const item_name& name, const attempt_row& row) {

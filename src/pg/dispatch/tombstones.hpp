@@ -17,12 +17,15 @@ enum tombstone_column : int {
   tombstone_disagrees, tombstone_request_uid, tombstone_item, tombstone_columns_end
 };
 
-inline constexpr const char* tombstone_column_names[] = {
-    "request_digest", "item_digest", "token_digest", "identity_digest", "attempt", "attempt_no", "state", "writer",
-    "permitted", "writer_outcome", "judged_outcome", "override_outcome", "contradicted", "claimed_at", "concluded_at",
-    "pruned_at", "protocol", "disagrees", "request_uid", "item"};
+inline constexpr column_type tombstone_layout[] = {
+    {"request_digest", BYTEAOID}, {"item_digest", BYTEAOID}, {"token_digest", BYTEAOID},
+    {"identity_digest", BYTEAOID}, {"attempt", UUIDOID}, {"attempt_no", INT4OID}, {"state", TEXTOID},
+    {"writer", TEXTOID}, {"permitted", BOOLOID}, {"writer_outcome", TEXTOID}, {"judged_outcome", TEXTOID},
+    {"override_outcome", TEXTOID}, {"contradicted", BOOLOID}, {"claimed_at", TIMESTAMPTZOID},
+    {"concluded_at", TIMESTAMPTZOID}, {"pruned_at", TIMESTAMPTZOID}, {"protocol", INT2OID}, {"disagrees", BOOLOID},
+    {"request_uid", TEXTOID}, {"item", TEXTOID}};
 // clang-format on
-static_assert(sizeof tombstone_column_names / sizeof *tombstone_column_names == tombstone_columns_end - 1);
+static_assert(std::size(tombstone_layout) == tombstone_columns_end - 1);
 
 // REQUIRES: inside in_session().
 own_table& tombstones();

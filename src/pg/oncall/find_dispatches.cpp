@@ -31,7 +31,7 @@ Datum sql_find_dispatches(FunctionCallInfo fcinfo) {
       result_row row;
       for (int column = 1; column <= found.descriptor()->natts; ++column) {
         if (found.is_null(at, column)) row.null();
-        else row.value(found.datum(at, column));
+        else row.value(found.datum(at, column, result.type_of(column)));
       }
       row.into(result);
     }

@@ -36,18 +36,8 @@ const char* job_batch_query(const source_plans& plans, const source& from, job_r
       text.key, text.batch, text.group_by);
 }
 
-// The elements of an array, copied into the current memory context.
-struct job_column {
-  explicit job_column(Datum array) {
-    call([&] {
-      ArrayType* const copy = DatumGetArrayTypePCopy(array);
-      int16 length = 0;
-      bool by_value = false;
-      char alignment = 0;
-      get_typlenbyvalalign(ARR_ELEMTYPE(copy), &length, &by_value, &alignment);
-      deconstruct_array(copy, ARR_ELEMTYPE(copy), length, by_value, alignment, &values, &nulls, &count);
-    });
-  }
+struct job_column : array_elements {
+  using array_elements::array_elements;
 
   // Array elements are never compressed or stored out of line.
   std::string_view text(int at) const {
@@ -55,10 +45,6 @@ struct job_column {
     return {VARDATA_ANY(value), VARSIZE_ANY_EXHDR(value)};
   }
   instant time(int at) const { return DatumGetTimestampTz(values[at]); }
-
-  Datum* values = nullptr;
-  bool* nulls = nullptr;
-  int count = 0;
 };
 
 std::span<const listed_job> keep_listed_jobs(const rows& found) {
@@ -68,12 +54,12 @@ std::span<const listed_job> keep_listed_jobs(const rows& found) {
   listed_job* next = jobs;
   for (int row = 0; row < found.size(); ++row) {
     std::string_view const worker = keep_text(found.text(row, 1));
-    job_column const ids(found.datum(row, 2));
-    job_column const runs(found.datum(row, 3));
-    job_column const statuses(found.datum(row, 4));
-    job_column const lost_ats(found.datum(row, 5));
-    job_column const starts(found.datum(row, 6));
-    job_column const numbers(found.datum(row, 7));
+    job_column const ids(found.datum(row, 2, TEXTARRAYOID), TEXTOID);
+    job_column const runs(found.datum(row, 3, TEXTARRAYOID), TEXTOID);
+    job_column const statuses(found.datum(row, 4, TEXTARRAYOID), TEXTOID);
+    job_column const lost_ats(found.datum(row, 5, timestamptz_array), TIMESTAMPTZOID);
+    job_column const starts(found.datum(row, 6, timestamptz_array), TIMESTAMPTZOID);
+    job_column const numbers(found.datum(row, 7, int8_array), INT8OID);
     for (int at = 0; at < ids.count; ++at, ++next) {
       auto const position = static_cast<std::size_t>(DatumGetInt64(numbers.values[at]) - 1);
       new (next) listed_job{{ids.text(at), runs.text(at), {}, {}, lost_ats.time(at), {}}, worker, {}, position};

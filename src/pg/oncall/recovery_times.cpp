@@ -41,7 +41,11 @@ Datum sql_recovery_times(FunctionCallInfo fcinfo) {
     require_kind(any_profile, kind);
     rows const found = select_recovery_times.run(params().text(kind));
     if (!found.empty())
-      result_row().number(found.number(0, 1)).value(found.datum(0, 2)).value(found.datum(0, 3)).into(result);
+      result_row()
+          .number(found.number(0, 1))
+          .value(found.datum(0, 2, FLOAT8OID))
+          .value(found.datum(0, 3, FLOAT8OID))
+          .into(result);
   });
   return Datum(0);
 }

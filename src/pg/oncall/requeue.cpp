@@ -100,7 +100,7 @@ class operator_requeue {
     params values;
     values.text(acting_user()).boolean(request_.force).text(name_of(status_.shown));
     rows const documents = build_requeue_documents.run(values.text(job_.row.run_id).text(job_.worker).text(claim.kind));
-    evidence_given const evidence = read_evidence(documents.datum(0, 1));
+    evidence_given const evidence = read_evidence(documents.datum(0, 1, JSONBOID));
     if (!change.run_one({claim.id, job_.row.run_id, job_.row.lost_at, requeue_verdict, evidence.whole}))
       throw error(sqlstate::not_in_prerequisite_state, "the transition declined to requeue the job",
                   "Nothing was changed. The job may have just finished or restarted.");

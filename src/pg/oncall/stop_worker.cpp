@@ -141,8 +141,9 @@ Datum sql_stop_worker(FunctionCallInfo fcinfo) {
     if (!function.exists()) return stop_unsupported;
     params values;
     values.text(action).text(id).text(job->row.run_id).time(job->row.lost_at);
-    rows const built = build_stop_call.run(given.is_null(4) ? values.null() : values.add(given.datum(4, "grace")));
-    return function.submit(built.datum(0, 1), id, reason).json;
+    rows const built =
+        build_stop_call.run(given.is_null(4) ? values.null() : values.add(given.datum(4, "grace", INTERVALOID)));
+    return function.submit(built.datum(0, 1, JSONBOID), id, reason).json;
   }));
 }
 
@@ -150,12 +151,12 @@ Datum sql_stop_progress(FunctionCallInfo fcinfo) {
   require_writable("ql3_stop_progress");
   arguments const given(fcinfo);
   std::string_view const kind = given.kind(0);
-  Datum const request = given.datum(1, "request");
+  Datum const request = given.datum(1, "request", UUIDOID);
   return text_datum(in_session([&](session& in) -> std::string_view {
     stop_function function(in, job_source(operators, kind));
     if (!function.exists()) return stop_unsupported;
     rows const built = build_progress_call.run(params().add(request));
-    return function.submit(built.datum(0, 1), std::nullopt, std::nullopt).json;
+    return function.submit(built.datum(0, 1, JSONBOID), std::nullopt, std::nullopt).json;
   }));
 }
 
@@ -166,12 +167,12 @@ std::optional<std::string_view> stop_overdue_job(session& in, std::string_view k
   stop_function function(in, from);
   if (!function.exists()) return std::nullopt;
   rows const built = build_overdue_call.run(params());
-  rows const overdue = list_overdue_jobs.run(params().add(function.run(built.datum(0, 1))));
+  rows const overdue = list_overdue_jobs.run(params().add(function.run(built.datum(0, 1, JSONBOID))));
   for (int at = 0; at < overdue.size(); ++at) {
     std::string_view const id = overdue.text(at, 1);
     std::optional<locked_control> const control = read_control(kind, id);
     if (control && control->control.st == state::manual) continue;
-    auto const reply = function.submit(overdue.datum(at, 2), id, "the job has overrun --max-runtime");
+    auto const reply = function.submit(overdue.datum(at, 2, JSONBOID), id, "the job has overrun --max-runtime");
     return reply.requested ? std::optional(reply.json) : std::nullopt;
   }
   return std::nullopt;

@@ -203,7 +203,7 @@ void explain_halts(explanation& to) {
       continue;
     }
     long_text command;
-    command << "SELECT ql3.ql3_unhalt_dispatch('" << uuid_text(uuid_of(halts.datum(at, 1))) << "', ";
+    command << "SELECT ql3.ql3_unhalt_dispatch('" << uuid_text(halts.uuid(at, 1)) << "', ";
     to.say("halted", text, command.literal(pasted_reason) << ");");
   }
   if (promoted) say_promotion(to);

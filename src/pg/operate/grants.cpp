@@ -94,7 +94,7 @@ void change_rights(const char* verb, const char* direction, std::string_view rol
 Datum keep_to_owner(FunctionCallInfo fcinfo) {
   if (!creating_extension)
     throw error(sqlstate::not_in_prerequisite_state, "this function can only be called from an extension script");
-  Datum const schema = arguments(fcinfo).datum(0, "schema");
+  Datum const schema = arguments(fcinfo).datum(0, "schema", NAMEOID);
   in_session([&] {
     rows const found = rights_of_others.run(params().add(schema));
     for (int at = 0; at < found.size(); ++at) run_utility(keep_text(found.text(at, 1)).data());
@@ -121,7 +121,7 @@ struct grant_request {
 
 grant_request read_request(const arguments& given) {
   grant_request request{};
-  request.role = DatumGetObjectId(given.datum(0, "role"));
+  request.role = given.oid(0, "role");
   char* const name = call([&] { return GetUserNameFromId(request.role, true); });
   if (name == nullptr)
     throw error(sqlstate::undefined_object,
@@ -129,7 +129,7 @@ grant_request read_request(const arguments& given) {
   request.role_name = name;
   request.profile = given.text(1, "profile");
   request.bits = profile_of(request.profile);
-  if (read_kinds(given, 2)) request.kinds = given.datum(2, "kinds");
+  if (read_kinds(given, 2)) request.kinds = given.datum(2, "kinds", TEXTARRAYOID);
   if (request.kinds && request.bits == backup)
     throw error(sqlstate::invalid_parameter, "the backup profile cannot be limited to some kinds",
                 "Omit the kinds argument.");

@@ -18,7 +18,7 @@ class extension_script_pause {
 Datum run_outside_extension(FunctionCallInfo fcinfo) {
   if (!creating_extension)
     throw error(sqlstate::not_in_prerequisite_state, "this function can only be called from an extension script");
-  Datum const sql = arguments(fcinfo).datum(0, "statement");
+  Datum const sql = arguments(fcinfo).datum(0, "statement", TEXTOID);
   extension_script_pause const paused;
   call([&] {
     SPI_connect();

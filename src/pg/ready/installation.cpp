@@ -95,7 +95,7 @@ constinit statement rights{R"sql(
 // The role that makes the usual backups of a database that is the application's own.
 constinit statement owner_without_backup{R"sql(
   SELECT pg_get_userbyid(d.datdba)::text,
-         format('SELECT ql3.ql3_grant(%L, ''backup''); or pg_dump --exclude-schema=ql3', pg_get_userbyid(d.datdba))
+         format('SELECT ql3.ql3_grant(%L, ''backup''); or pg_dump --exclude-schema=ql3', d.datdba::regrole)
     FROM pg_database AS d
    WHERE d.datname = current_database() AND NOT has_table_privilege(d.datdba, 'ql3.judgements', 'SELECT')
 )sql"};

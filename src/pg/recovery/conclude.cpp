@@ -26,7 +26,8 @@ Datum conclude(FunctionCallInfo fcinfo) {
   claim_name const name = read_claim(given, with);
   std::string_view const verdict = given.text(5, "verdict");
   check_verdict(verdict);
-  evidence_given const evidence = given.is_null(6) ? evidence_given{} : read_evidence(given.datum(6, "evidence"));
+  evidence_given const evidence =
+      given.is_null(6) ? evidence_given{} : read_evidence(given.datum(6, "evidence", JSONBOID));
   bool const comes_first = is_first_of_its_transaction();
 
   std::string_view const word = in_session([&](session& in) -> std::string_view {

@@ -55,15 +55,15 @@ void write(HeapTuple before, std::string_view kind, const changes& to) {
 }  // namespace
 
 own_table& controls() {
-  static constexpr own_table::description what{"run_recovery_controls", "run_recovery_controls_pkey",
-                                               control_column_names, control_columns_end - 1, 2};
+  static constexpr own_table::description what{"run_recovery_controls", "run_recovery_controls_pkey", control_layout,
+                                               control_columns_end - 1, 2};
   return session::present().table(what);
 }
 
 locked_control read_locked(HeapTuple tuple) {
-  row_columns const at(tuple, controls());
+  row_columns<control_layout> const at(tuple, controls());
   // Fail closed on a row written by a later protocol.
-  if (DatumGetInt16(at.datum(control_protocol)) > protocol_known)
+  if (at.number16(control_protocol) > protocol_known)
     throw error(sqlstate::feature_not_supported, "a control row was written by a later version of ql3",
                 "Install the library of that version, then ALTER EXTENSION ql3 UPDATE.")
         .named("other_version");
@@ -81,15 +81,15 @@ locked_control read_locked(HeapTuple tuple) {
   row.observed_at = at.time(control_observed_at);
   row.owner = at.maybe_text(control_owner);
   row.token_digest = at.maybe_digest(control_token_digest);
-  row.control.version = DatumGetInt64(at.datum(control_version));
+  row.control.version = at.number(control_version);
   row.claimed_at = at.maybe_time(control_claimed_at);
   row.control.has_expires = at.has(control_expires_at);
   if (row.control.has_expires) row.control.expires_at = at.time(control_expires_at);
   row.control.has_next = at.has(control_next_claim_at);
   if (row.control.has_next) row.control.next_claim_at = at.time(control_next_claim_at);
   row.due_at = at.maybe_time(control_due_at);
-  row.control.failure_count = DatumGetInt32(at.datum(control_failure_count));
-  if (at.has(control_claim_mark)) row.claim_mark = DatumGetInt64(at.datum(control_claim_mark));
+  row.control.failure_count = at.number32(control_failure_count);
+  if (at.has(control_claim_mark)) row.claim_mark = at.number(control_claim_mark);
   row.ended_digest = at.maybe_digest(control_ended_digest);
   row.ended_result = at.maybe_text(control_ended_result);
   row.detail = at.maybe_text(control_detail);

@@ -17,12 +17,15 @@ enum control_column : int {
   control_ended_result, control_detail, control_protocol, control_columns_end
 };
 
-inline constexpr const char* control_column_names[] = {
-    "kind", "id", "state", "run_id", "status", "created_at", "lost_at", "observed_at", "owner", "token_digest",
-    "version", "claimed_at", "expires_at", "next_claim_at", "due_at", "failure_count", "claim_mark", "ended_digest",
-    "ended_result", "detail", "protocol"};
+inline constexpr column_type control_layout[] = {
+    {"kind", TEXTOID}, {"id", TEXTOID}, {"state", TEXTOID}, {"run_id", TEXTOID}, {"status", TEXTOID},
+    {"created_at", TIMESTAMPTZOID}, {"lost_at", TIMESTAMPTZOID}, {"observed_at", TIMESTAMPTZOID}, {"owner", TEXTOID},
+    {"token_digest", BYTEAOID}, {"version", INT8OID}, {"claimed_at", TIMESTAMPTZOID}, {"expires_at", TIMESTAMPTZOID},
+    {"next_claim_at", TIMESTAMPTZOID}, {"due_at", TIMESTAMPTZOID}, {"failure_count", INT4OID},
+    {"claim_mark", INT8OID}, {"ended_digest", BYTEAOID}, {"ended_result", TEXTOID}, {"detail", TEXTOID},
+    {"protocol", INT2OID}};
 // clang-format on
-static_assert(sizeof control_column_names / sizeof *control_column_names == control_columns_end - 1);
+static_assert(std::size(control_layout) == control_columns_end - 1);
 
 // REQUIRES: inside in_session().
 own_table& controls();

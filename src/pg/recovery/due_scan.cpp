@@ -7,6 +7,7 @@
 #include "pg/recovery/cursors.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/row.hpp"
 
 namespace ql3::pg {
 
@@ -29,17 +30,15 @@ struct found_rows {
 
 // Valid until 5 minutes ahead; anything else is over, or of a clock that stepped back.
 bool is_held(TupleTableSlot* slot, instant clock) {
-  bool null;
-  Datum const expires = slot_getattr(slot, control_expires_at, &null);
-  return !null && claim_is_valid(clock, DatumGetTimestampTz(expires));
+  std::optional<instant> const expires = slot_columns<control_layout>(slot).maybe_time(control_expires_at);
+  return expires && claim_is_valid(clock, *expires);
 }
 
 // Only a claim has an expiry; another row's owner is who looks next.
 bool is_left(TupleTableSlot* slot, std::string_view claimer, instant due, instant clock) {
-  bool no_expiry, no_owner;
-  (void)slot_getattr(slot, control_expires_at, &no_expiry);
-  Datum const next = slot_getattr(slot, control_owner, &no_owner);
-  return no_expiry && !no_owner && is_left_to_another(text_of(next), claimer, due, clock);
+  slot_columns<control_layout> const row(slot);
+  return !row.has(control_expires_at) && row.has(control_owner) &&
+         is_left_to_another(row.text(control_owner), claimer, due, clock);
 }
 
 // With a dirty snapshot: it shows, beside what is committed, what others are writing just now. An entry that it does
@@ -63,8 +62,7 @@ void scan(own_table& table, std::string_view kind, std::string_view claimer, ins
   int left = 0;
   while (found.count < limit && left < left_rows_max && index_getnext_slot(opened, ForwardScanDirection, slot)) {
     CHECK_FOR_INTERRUPTS();
-    bool null;
-    instant const due = DatumGetTimestampTz(slot_getattr(slot, control_due_at, &null));
+    instant const due = slot_columns<control_layout>(slot).time(control_due_at);
     if (due == from && ItemPointerIsValid(&after) && ItemPointerCompare(&slot->tts_tid, &after) <= 0) continue;
     found.last = due;
     found.last_row = slot->tts_tid;

@@ -49,7 +49,7 @@ bool repeat_judgement(const judgement& what) {
   if (last != nullptr) last = call([&] { return history.lock_in_leaf(&last->t_self, snapshot); });
   release_snapshot(snapshot);
   if (last == nullptr) return false;
-  row_columns const said(last, history);
+  row_columns<judgement_layout> const said(last, history);
   bool const same = said.text(judgement_run_id) == what.run_id && said.maybe_text(judgement_status) == what.status &&
                     said.time(judgement_lost_at) == what.lost_at &&
                     said.text(judgement_disposition) == what.disposition &&

@@ -4,6 +4,7 @@
 #include "pg/server/compat.hpp"
 #include "pg/server/locks.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/row.hpp"
 
 extern "C" {
 #include "commands/trigger.h"
@@ -12,7 +13,7 @@ extern "C" {
 namespace ql3::pg {
 
 own_table& judgements() {
-  static constexpr own_table::description what{"judgements", "judgements_pkey", judgement_column_names,
+  static constexpr own_table::description what{"judgements", "judgements_pkey", judgement_layout,
                                                judgement_columns_end - 1, 1};
   return session::present().table(what);
 }
@@ -30,8 +31,7 @@ std::int64_t last_judgement(own_table& history) {
   HeapTuple const last = history.find(snapshot, "judgements_pkey", {}, nullptr, own_table::pick::last);
   release_snapshot(snapshot);
   if (last == nullptr) return 0;
-  bool null;
-  return DatumGetInt64(compat::column_of(last, judgement_number, history.relation()->rd_att, &null));
+  return row_columns<judgement_layout>(last, history).number(judgement_number);
 }
 
 // The rows that CREATE EXTENSION makes are each server's own.

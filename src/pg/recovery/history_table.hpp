@@ -15,11 +15,13 @@ enum judgement_column : int {
   judgement_protocol, judgement_columns_end
 };
 
-inline constexpr const char* judgement_column_names[] = {
-    "judgement_id", "kind", "id", "version", "owner", "run_id", "status", "lost_at", "disposition", "verdict", "note",
-    "evidence", "result", "failure_count", "judged_at", "times", "protocol"};
+inline constexpr column_type judgement_layout[] = {
+    {"judgement_id", INT8OID}, {"kind", TEXTOID}, {"id", TEXTOID}, {"version", INT8OID}, {"owner", TEXTOID},
+    {"run_id", TEXTOID}, {"status", TEXTOID}, {"lost_at", TIMESTAMPTZOID}, {"disposition", TEXTOID},
+    {"verdict", TEXTOID}, {"note", TEXTOID}, {"evidence", JSONBOID}, {"result", TEXTOID}, {"failure_count", INT4OID},
+    {"judged_at", TIMESTAMPTZOID}, {"times", INT4OID}, {"protocol", INT2OID}};
 // clang-format on
-static_assert(sizeof judgement_column_names / sizeof *judgement_column_names == judgement_columns_end - 1);
+static_assert(std::size(judgement_layout) == judgement_columns_end - 1);
 
 // REQUIRES: inside in_session().
 own_table& judgements();

@@ -7,6 +7,7 @@
 #include "pg/recovery/history_table.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/session/session.hpp"
+#include "pg/table/row.hpp"
 
 namespace ql3::pg {
 
@@ -38,14 +39,14 @@ void find_old(own_table& history, std::int64_t from, instant cutoff, instant clo
   found.next = {from, clock};
   for (int looked = 0; looked < most && index_getnext_slot(scan, ForwardScanDirection, slot); ++looked) {
     CHECK_FOR_INTERRUPTS();
-    bool null;
-    instant const judged_at = DatumGetTimestampTz(slot_getattr(slot, judgement_judged_at, &null));
-    bool const is_plain = DatumGetInt32(slot_getattr(slot, judgement_times, &null)) == 1 && judged_at <= clock;
+    slot_columns<judgement_layout> const columns(slot);
+    instant const judged_at = columns.time(judgement_judged_at);
+    bool const is_plain = columns.number32(judgement_times) == 1 && judged_at <= clock;
     if (judged_at >= cutoff && is_plain) {
       found.next.oldest = judged_at;
       break;
     }
-    found.next = {DatumGetInt64(slot_getattr(slot, judgement_number, &null)) + 1, instant_min};
+    found.next = {columns.number(judgement_number) + 1, instant_min};
     if (judged_at >= cutoff) continue;
     HeapTuple const row = history.lock_in_leaf(&slot->tts_tid, now);
     if (row != nullptr) found.rows[found.count++] = row;

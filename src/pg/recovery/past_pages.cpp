@@ -25,11 +25,13 @@ enum batch_column : int {
   batch_over_seen_at, batch_target_kinds, batch_target_ids, batch_cursor_kinds, batch_cursor_lost_at, batch_cursor_ids,
   batch_protocol, batch_columns_end
 };
-constexpr const char* batch_column_names[] = {
-    "token_digest", "owner", "page_size", "kinds", "claimed_at", "forget_after", "over_seen_at", "target_kinds",
-    "target_ids", "cursor_kinds", "cursor_lost_at", "cursor_ids", "protocol"};
+constexpr column_type batch_layout[] = {
+    {"token_digest", BYTEAOID}, {"owner", TEXTOID}, {"page_size", INT4OID}, {"kinds", TEXTARRAYOID},
+    {"claimed_at", TIMESTAMPTZOID}, {"forget_after", TIMESTAMPTZOID}, {"over_seen_at", TIMESTAMPTZOID},
+    {"target_kinds", TEXTARRAYOID}, {"target_ids", TEXTARRAYOID}, {"cursor_kinds", TEXTARRAYOID},
+    {"cursor_lost_at", timestamptz_array}, {"cursor_ids", TEXTARRAYOID}, {"protocol", INT2OID}};
 // clang-format on
-constexpr own_table::description batch_table{"recovery_pages", "recovery_pages_pkey", batch_column_names,
+constexpr own_table::description batch_table{"recovery_pages", "recovery_pages_pkey", batch_layout,
                                              batch_columns_end - 1, 1};
 
 constinit statement oldest_pages{
@@ -75,9 +77,9 @@ std::optional<remembered_page> find_page(const unsigned char* token_digest) {
   remembered_page page;
   page.owner = keep_text(found.text(0, 1));
   page.page_size = found.number32(0, 2);
-  if (!found.is_null(0, 3)) page.kinds = texts_of(found.datum(0, 3));
-  page.target_kinds = texts_of(found.datum(0, 4));
-  page.target_ids = texts_of(found.datum(0, 5));
+  if (!found.is_null(0, 3)) page.kinds = found.texts(0, 3);
+  page.target_kinds = found.texts(0, 4);
+  page.target_ids = found.texts(0, 5);
   return page;
 }
 
@@ -123,9 +125,9 @@ int forget_old_pages(instant clock, int most, bool from_start) {
   rows const old = oldest_pages.run(params().time(from_start ? instant_min : mark.from).time(clock).number(most), most);
   advance_due_mark({}, 0, table, mark, clock, old.empty() ? clock : old.time(0, 5));
   for (int at = 0; at < old.size(); ++at) {
-    std::string_view const digest_text = text_of(old.datum(at, 1));
+    std::string_view const digest_text = old.bytes(at, 1);
     auto const* digest = reinterpret_cast<const unsigned char*>(digest_text.data());
-    bool const held = is_held(digest, texts_of(old.datum(at, 2)), texts_of(old.datum(at, 3)), clock);
+    bool const held = is_held(digest, old.texts(at, 2), old.texts(at, 3), clock);
     bool const seen_over = !old.is_null(at, 4);
     // 10 minutes after the page was first seen to be over: its last expiry may have been later than the first.
     if (!held && seen_over) {
@@ -147,19 +149,14 @@ void seed_discovery(const per_source<source>& sources) {
     if (!needs_seed(each.kind, each.generation)) continue;
     rows const newest = newest_cursors.run(params().number(seed_pages), seed_pages);
     for (int at = 0; at < newest.size(); ++at) {
-      bounded<std::string_view> const kinds = texts_of(newest.datum(at, 1));
-      bounded<std::string_view> const ids = texts_of(newest.datum(at, 3));
+      bounded<std::string_view> const kinds = newest.texts(at, 1);
+      bounded<std::string_view> const ids = newest.texts(at, 3);
       auto const found = std::find(kinds.begin(), kinds.end(), each.kind);
       if (found == kinds.end()) continue;
-      auto const position = static_cast<int>(found - kinds.begin());
-      instant const lost_at = call([&] {
-        bool null;
-        int index = position + 1;
-        return DatumGetTimestampTz(array_get_element(newest.datum(at, 2), 1, &index, -1, sizeof(TimestampTz),
-                                                     FLOAT8PASSBYVAL, TYPALIGN_DOUBLE, &null));
-      });
-      (void)move_place(each.kind, each.generation, walk::discovery, place{},
-                       place::of(lost_at, ids[static_cast<std::size_t>(position)]));
+      auto const position = static_cast<std::size_t>(found - kinds.begin());
+      bounded<instant> const times = times_of(newest.datum(at, 2, timestamptz_array));
+      if (position >= times.size() || position >= ids.size()) continue;
+      (void)move_place(each.kind, each.generation, walk::discovery, place{}, place::of(times[position], ids[position]));
       break;
     }
   }

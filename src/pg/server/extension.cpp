@@ -1,6 +1,7 @@
 #include "pg/server/extension.hpp"
 
 #include "pg/server/compat.hpp"
+#include "pg/server/types.hpp"
 
 extern "C" {
 #include "access/stratnum.h"
@@ -28,7 +29,7 @@ std::string_view installed_version() {
     HeapTuple const tuple = systable_getnext(scan);
     if (HeapTupleIsValid(tuple)) {
       bool null = false;
-      Datum const value = compat::column_of(tuple, Anum_pg_extension_extversion, RelationGetDescr(table), &null);
+      Datum const value = checked_column(tuple, RelationGetDescr(table), Anum_pg_extension_extversion, TEXTOID, &null);
       if (!null) version = TextDatumGetCString(value);
     }
     systable_endscan(scan);

@@ -12,6 +12,10 @@ class result_set {
   // `nulls` and `values` have one entry per column of the declared row type.
   void add(const Datum* values, const bool* nulls);
   int columns() const noexcept { return descriptor_->natts; }
+  // The declared type of a column, counted from 1, or InvalidOid.
+  Oid type_of(int column) const noexcept {
+    return column <= columns() ? TupleDescAttr(descriptor_, column - 1)->atttypid : InvalidOid;
+  }
 
  private:
   TupleDesc descriptor_;

@@ -64,35 +64,37 @@ bool rows::is_null(int row, int column) const {
   });
 }
 
-Datum rows::datum(int row, int column) const {
-  struct cell {
-    Datum value;
-    bool null;
-  };
-  cell found = call([&] {
-    cell read;
-    read.value = SPI_getbinval(table_->vals[row], table_->tupdesc, column, &read.null);
-    return read;
+std::optional<Datum> rows::maybe_datum(int row, int column, Oid type) const {
+  if (row < 0 || row >= size())
+    throw error(sqlstate::internal_error, "an internal ql3 statement returned too few rows");
+  return call([&] {
+    bool null = false;
+    Datum const value = checked_column(table_->vals[row], table_->tupdesc, column, type, &null);
+    return null ? std::nullopt : std::optional(value);
   });
-  if (found.null) throw error(sqlstate::internal_error, "unexpected null value in a ql3 table");
-  return found.value;
 }
 
-std::string_view rows::text(int row, int column) const { return text_of(datum(row, column)); }
+Datum rows::datum(int row, int column, Oid type) const {
+  std::optional<Datum> const value = maybe_datum(row, column, type);
+  if (!value) refuse_null_column();
+  return *value;
+}
+
+std::string_view rows::text(int row, int column) const { return text_of(datum(row, column, TEXTOID)); }
 
 std::optional<std::string_view> rows::maybe_text(int row, int column) const {
-  if (is_null(row, column)) return std::nullopt;
-  return text(row, column);
+  std::optional<Datum> const value = maybe_datum(row, column, TEXTOID);
+  return value ? std::optional(text_of(*value)) : std::nullopt;
 }
 
 std::optional<std::int32_t> rows::maybe_number32(int row, int column) const {
-  if (is_null(row, column)) return std::nullopt;
-  return number32(row, column);
+  std::optional<Datum> const value = maybe_datum(row, column, INT4OID);
+  return value ? std::optional(DatumGetInt32(*value)) : std::nullopt;
 }
 
 std::optional<instant> rows::maybe_time(int row, int column) const {
-  if (is_null(row, column)) return std::nullopt;
-  return time(row, column);
+  std::optional<Datum> const value = maybe_datum(row, column, TIMESTAMPTZOID);
+  return value ? std::optional<instant>(DatumGetTimestampTz(*value)) : std::nullopt;
 }
 
 void intend_to_write_one(const char* table) {

@@ -59,17 +59,24 @@ class rows {
   TupleDesc descriptor() const noexcept { return table_->tupdesc; }
   bool empty() const noexcept { return count_ == 0; }
   bool is_null(int row, int column) const;
-  Datum datum(int row, int column) const;  // not null
+  // Every reader raises 42804 if the column has another type. For many rows, use typed_rows (table/row.hpp).
+  Datum datum(int row, int column, Oid type) const;  // not null
   std::string_view text(int row, int column) const;
   std::optional<std::string_view> maybe_text(int row, int column) const;
-  std::int64_t number(int row, int column) const { return DatumGetInt64(datum(row, column)); }
-  std::int32_t number32(int row, int column) const { return DatumGetInt32(datum(row, column)); }
+  std::int64_t number(int row, int column) const { return DatumGetInt64(datum(row, column, INT8OID)); }
+  std::int32_t number32(int row, int column) const { return DatumGetInt32(datum(row, column, INT4OID)); }
   std::optional<std::int32_t> maybe_number32(int row, int column) const;
-  bool boolean(int row, int column) const { return DatumGetBool(datum(row, column)); }
-  instant time(int row, int column) const { return DatumGetTimestampTz(datum(row, column)); }
+  bool boolean(int row, int column) const { return DatumGetBool(datum(row, column, BOOLOID)); }
+  instant time(int row, int column) const { return DatumGetTimestampTz(datum(row, column, TIMESTAMPTZOID)); }
   std::optional<instant> maybe_time(int row, int column) const;
+  uuid_value uuid(int row, int column) const { return uuid_of(datum(row, column, UUIDOID)); }
+  std::string_view bytes(int row, int column) const { return text_of(datum(row, column, BYTEAOID)); }
+  bounded<std::string_view> texts(int row, int column) const { return texts_of(datum(row, column, TEXTARRAYOID)); }
 
  private:
+  // No value if it is NULL. The type is checked in either case.
+  std::optional<Datum> maybe_datum(int row, int column, Oid type) const;
+
   SPITupleTable* table_;
   std::uint64_t count_;
 };

@@ -47,21 +47,43 @@ Datum time_array(const bounded<instant>& times) {
   });
 }
 
-bounded<std::string_view> texts_of(Datum array) {
-  struct opened {
-    Datum* values;
-    int count;
-  };
-  opened const read = call([&] {
-    opened found{};
-    bool* nulls;
-    deconstruct_array(DatumGetArrayTypePCopy(array), TEXTOID, -1, false, TYPALIGN_INT, &found.values, &nulls,
-                      &found.count);
-    return found;
+array_elements::array_elements(Datum array, Oid type) {
+  call([&] {
+    ArrayType* const copy = DatumGetArrayTypePCopy(array);
+    require_type(ARR_ELEMTYPE(copy), type, "array element", 1);
+    int16 length = 0;
+    bool by_value = false;
+    char alignment = 0;
+    get_typlenbyvalalign(type, &length, &by_value, &alignment);
+    deconstruct_array(copy, ARR_ELEMTYPE(copy), length, by_value, alignment, &values, &nulls, &count);
   });
+}
+
+bounded<std::string_view> texts_of(Datum array) {
+  array_elements const read(array, TEXTOID);
   bounded<std::string_view> texts;
-  for (int at = 0; at < read.count && at < page_size_max; ++at) texts.push_back(text_of(read.values[at]));
+  for (int at = 0; at < read.count && at < page_size_max; ++at) {
+    if (read.nulls[at]) refuse_null_column();
+    texts.push_back(text_of(read.values[at]));
+  }
   return texts;
+}
+
+bounded<instant> times_of(Datum array) {
+  array_elements const read(array, TIMESTAMPTZOID);
+  bounded<instant> times;
+  for (int at = 0; at < read.count && at < page_size_max; ++at) {
+    if (read.nulls[at]) refuse_null_column();
+    times.push_back(DatumGetTimestampTz(read.values[at]));
+  }
+  return times;
+}
+
+const unsigned char* digest_in(Datum value) {
+  std::string_view const bytes = text_of(value);
+  if (bytes.size() != digest_size)
+    throw error(sqlstate::internal_error, "a digest in a ql3 table has the wrong length");
+  return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 
 uuid_value uuid_of(Datum value) {

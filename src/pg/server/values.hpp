@@ -2,6 +2,7 @@
 #pragma once
 
 #include "pg/server/memory.hpp"
+#include "pg/server/types.hpp"
 
 namespace ql3::pg {
 
@@ -11,6 +12,8 @@ using bounded = boost::container::static_vector<T, page_size_max>;
 Datum text_datum(std::string_view bytes);
 Datum bytea_datum(const unsigned char* bytes, std::size_t size);
 std::string_view text_of(Datum value);
+// The bytes of a bytea that holds a digest; XX000 for any other length.
+const unsigned char* digest_in(Datum value);
 // Where a Datum does not hold 64 bits it points to a copy, which is made in the current memory context.
 inline Datum number_datum(std::int64_t value) {
   if constexpr (SIZEOF_DATUM >= 8) return Int64GetDatum(value);
@@ -18,12 +21,25 @@ inline Datum number_datum(std::int64_t value) {
 }
 inline Datum time_datum(instant value) { return number_datum(value); }
 
-inline constexpr Oid timestamptz_array = 1185;  // pg_type: _timestamptz, fixed on every major
+// Fixed on every major, but the headers of 13 have no names for all of them.
+inline constexpr Oid int8_array = 1016;
+inline constexpr Oid timestamptz_array = 1185;
+inline constexpr Oid interval_array = 1187;
+inline constexpr Oid jsonb_array = 3807;
 
 Datum text_array(const bounded<std::string_view>& texts);
 Datum time_array(const bounded<instant>& times);
-// At most page_size_max elements; none of them NULL.
+
+// The elements of an array of any shape, copied into the current memory context. 42804 unless they have this type.
+struct array_elements {
+  array_elements(Datum array, Oid type);
+  Datum* values = nullptr;
+  bool* nulls = nullptr;
+  int count = 0;
+};
+// At most page_size_max elements; XX000 if one is NULL.
 bounded<std::string_view> texts_of(Datum array);
+bounded<instant> times_of(Datum array);
 
 // A uuid as a value.
 struct uuid_value {

@@ -74,7 +74,7 @@ void write_event(const audited_act& act, const done_by& who) {
     rows const last = last_event.run(params(), 0, sight::latest);
     if (!last.empty()) {
       id = last.number(0, 1) + 1;
-      std::string_view const digest = text_of(last.datum(0, 2));
+      std::string_view const digest = last.bytes(0, 2);
       std::memcpy(previous, digest.data(), digest_size);
     }
   }

@@ -8,15 +8,20 @@
 #include "pg/server/statement.hpp"
 #include "pg/session/installation.hpp"
 #include "pg/table/table.hpp"
+#include "pg/server/arguments.hpp"
 
 namespace ql3::pg {
 
 namespace {
 
 enum grant_column : int { grant_profile = 2, grant_kinds = 3, grant_role = 5 };
-constexpr const char* grant_column_names[] = {"role_name", "profile", "kinds", "granted_at", "role"};
-constexpr own_table::description grants{"granted_profiles", "granted_profiles_pkey", grant_column_names,
-                                        static_cast<int>(std::size(grant_column_names)), 3};
+constexpr column_type grant_layout[] = {{"role_name", TEXTOID},
+                                        {"profile", TEXTOID},
+                                        {"kinds", TEXTARRAYOID},
+                                        {"granted_at", TIMESTAMPTZOID},
+                                        {"role", OIDOID}};
+constexpr own_table::description grants{"granted_profiles", "granted_profiles_pkey", grant_layout,
+                                        static_cast<int>(std::size(grant_layout)), 3};
 
 struct named_profile {
   const char* word;
@@ -70,10 +75,11 @@ granted_kinds::granted_kinds(unsigned profiles) : profiles_(profiles) {
     SysScanDesc const scan = systable_beginscan(table, InvalidOid, false, nullptr, 0, nullptr);
     while (HeapTuple const row = systable_getnext(scan)) {
       bool null = false;
-      if ((bit_of(text_of(compat::column_of(row, grant_profile, table->rd_att, &null))) & profiles) == 0 ||
-          !has_privs_of_role(me, DatumGetObjectId(compat::column_of(row, grant_role, table->rd_att, &null))))
-        continue;
-      Datum const kinds = compat::column_of(row, grant_kinds, table->rd_att, &every_);
+      Datum const profile = checked_column(row, table->rd_att, grant_profile, TEXTOID, &null);
+      if (null || (bit_of(text_of(profile)) & profiles) == 0) continue;
+      Datum const role = checked_column(row, table->rd_att, grant_role, OIDOID, &null);
+      if (null || !has_privs_of_role(me, DatumGetObjectId(role))) continue;
+      Datum const kinds = checked_column(row, table->rd_att, grant_kinds, TEXTARRAYOID, &every_);
       if (every_) break;
       Datum* names;
       int count;
@@ -128,6 +134,7 @@ Datum may_see(FunctionCallInfo fcinfo) {
   FmgrInfo& query = *fcinfo->flinfo;
   if (query.fn_extra == nullptr) {
     require_same_version();
+    arguments(fcinfo).require(0, TEXTOID);
     query.fn_extra = in_memory(query.fn_mcxt, [&] {
       void* const place = call([] { return palloc(sizeof(granted_kinds)); });
       return new (place) granted_kinds(any_profile);

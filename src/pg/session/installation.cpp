@@ -57,7 +57,7 @@ uuid_value const& installation_id() {
     HeapTuple const tuple = systable_getnext(scan);
     if (HeapTupleIsValid(tuple)) {
       bool null = false;
-      Datum const value = compat::column_of(tuple, 1, RelationGetDescr(table), &null);
+      Datum const value = checked_column(tuple, RelationGetDescr(table), 1, UUIDOID, &null);
       if (!null) {
         memcpy(installation.bytes, DatumGetUUIDP(value)->data, sizeof installation.bytes);
         read = true;

@@ -201,7 +201,7 @@ attach_request read_attach_request(const arguments& given) {
   attach_request request{};
   request.kind = given.text(arg_kind, "kind");
   check_source_kind(request.kind);
-  Oid const relation = DatumGetObjectId(given.datum(arg_relation, "relation"));
+  Oid const relation = given.oid(arg_relation, "relation");
   if (!given.is_null(arg_max_failures)) {
     request.max_failures = given.number32(arg_max_failures, "max_failures");
     check_max_failures(*request.max_failures);
@@ -209,7 +209,7 @@ attach_request read_attach_request(const arguments& given) {
   if (!given.is_null(arg_max_hold)) request.max_hold = check_max_hold(given.length(arg_max_hold, "max_hold"));
   check_and_lock_relation(request, relation, given.boolean(arg_allow_slow, "allow_slow"));
   if (!given.is_null(arg_transition)) {
-    Oid const function = DatumGetObjectId(given.datum(arg_transition, "transition"));
+    Oid const function = given.oid(arg_transition, "transition");
     check_transition(function, request.relation.owner);
     named_object const transition = name_of_function(function);
     request.transition = function;
@@ -330,7 +330,7 @@ void audit_run_as_owner(const named_object& relation, std::string_view statement
 Datum run_as_owner(FunctionCallInfo fcinfo) {
   require_writable("ql3_run_as_owner");
   arguments const given(fcinfo);
-  named_object const named = hold_relation(DatumGetObjectId(given.datum(0, "relation")));
+  named_object const named = hold_relation(given.oid(0, "relation"));
   require_set_role(named.owner);
   const char* const statements = keep_text(given.text(1, "statements")).data();
   pending_triggers_stay const others;

@@ -26,7 +26,7 @@ constexpr int stored_max = 65536;
 
 constexpr Oid id_types[] = {TEXTOID, VARCHAROID, UUIDOID, INT2OID, INT4OID, INT8OID};
 
-Oid column_type(Oid relation, const char* column) {
+Oid type_of_source_column(Oid relation, const char* column) {
   Oid const type = call([&] {
     AttrNumber const number = get_attnum(relation, column);
     return number > 0 ? get_atttype(relation, number) : InvalidOid;
@@ -49,14 +49,14 @@ Oid column_type(Oid relation, const char* column) {
 }
 
 Oid key_type(Oid relation, const char* column) {
-  Oid const type = column_type(relation, column);
+  Oid const type = type_of_source_column(relation, column);
   for (Oid allowed : id_types)
     if (type == allowed) return type;
   refuse_type(column, type, "text, varchar, uuid, smallint, integer or bigint");
 }
 
 void time_type(Oid relation, const char* column) {
-  Oid const type = column_type(relation, column);
+  Oid const type = type_of_source_column(relation, column);
   if (type != TIMESTAMPTZOID) refuse_type(column, type, "timestamp with time zone");
 }
 
@@ -265,7 +265,7 @@ const char* after_place(const source_plans& plans) {
 void check_source_columns(Oid relation) {
   (void)key_type(relation, "id");
   (void)key_type(relation, "run_id");
-  (void)column_type(relation, "status");
+  (void)type_of_source_column(relation, "status");
   time_type(relation, "created_at");
   time_type(relation, "lost_at");
 }

@@ -32,18 +32,18 @@ int source_timeout_ms = 2000;  // 0 = no limit
 }
 
 // Why a row cannot be a target, or nothing.
-const char* flaw_of(const row_columns& row) {
+const char* flaw_of(const source_row& row) {
   struct key {
-    int column;
+    std::optional<std::string_view> value;
     const char* null;
     const char* empty;
     const char* over_long;
   };
-  constexpr key keys[] = {{col_id, "a null id", "an empty id", "an over-long id"},
-                          {col_run_id, "a null run_id", "an empty run_id", "an over-long run_id"}};
+  key const keys[] = {{row.maybe_text(col_id), "a null id", "an empty id", "an over-long id"},
+                      {row.maybe_text(col_run_id), "a null run_id", "an empty run_id", "an over-long run_id"}};
   for (const key& each : keys) {
-    if (!row.has(each.column)) return each.null;
-    std::size_t const size = row.text(each.column).size();
+    if (!each.value) return each.null;
+    std::size_t const size = each.value->size();
     if (size == 0) return each.empty;
     if (size > id_max) return each.over_long;
   }
@@ -56,7 +56,7 @@ std::size_t further_max(const source& from) noexcept {
 }
 
 // The texts are copied together: the row is given back before they are used.
-facts read_facts(const row_columns& from, std::size_t further_max) {
+facts read_facts(const source_row& from, std::size_t further_max) {
   facts row{};
   row.id = from.text(col_id);
   row.run_id = from.text(col_run_id);
@@ -194,7 +194,7 @@ bool source_reader::as_owner(Body&& body) {
   return !is_blind();
 }
 
-bool source_reader::is_sound(const row_columns& row) {
+bool source_reader::is_sound(const source_row& row) {
   const char* const flaw = flaw_of(row);
   if (flaw_ == nullptr) flaw_ = flaw;
   return flaw == nullptr;
@@ -266,8 +266,9 @@ listed_rows source_reader::read_page(const place& after, int limit, bool whole, 
       plans.is_alike = true;
     }
     policy_of_ = table_with_policy(plan);
+    typed_rows<source_layout> const typed(found, col_further);
     for (int at = 0; at < found.size() && at < page_rows_max; ++at) {
-      row_columns const row(found.tuple(at), found.descriptor());
+      source_row const row = typed[at];
       if (is_sound(row)) listed.push_back(read_facts(row, further_max(from_)));
     }
     refuse_repeated_ids(listed);
@@ -295,7 +296,7 @@ bool source_reader::read_with(void (*run)(source_plans&, void*), void* body) {
   return as_owner([&](source_plans& plans) { run(plans, body); });
 }
 
-void source_reader::take_row(wanted_row& one, const row_columns& row) {
+void source_reader::take_row(wanted_row& one, const source_row& row) {
   // A collation may call other ids equal; a target is its bytes.
   if (!row.has(col_id) || row.text(col_id) != one.id || !is_sound(row)) return;
   if (one.listed) refuse_twice(one.id);
@@ -324,8 +325,9 @@ bool source_reader::look_up_at_once(wanted_row* wanted, int count, sight seen) {
     asked = &plans;
     rows const found = run_plan(by_parts ? plans.by_parts : plans.by_keys,
                                 params().add(text_array(ids)).add(time_array(times)).boolean(!bare_), 0, seen);
+    typed_rows<source_layout> const typed(found);
     for (int at = 0; at < found.size(); ++at) {
-      row_columns const row(found.tuple(at), found.descriptor());
+      source_row const row = typed[at];
       take_row(*targets[static_cast<std::size_t>(row.number(col_ordinal)) - 1], row);
     }
   });
@@ -348,7 +350,8 @@ void source_reader::look_up_one_by_one(wanted_row* wanted, int count, sight seen
       bool const by_id = !plans.id_indexed && !one.lost_at;
       params const key = params().text(one.id).time(one.lost_at.value_or(0)).boolean(!bare_);
       rows const found = run_plan(by_id ? plans.by_id : plans.by_key, key, equal_ids_max, seen);
-      for (int row = 0; row < found.size(); ++row) take_row(one, row_columns(found.tuple(row), found.descriptor()));
+      typed_rows<source_layout> const typed(found, col_further);
+      for (int row = 0; row < found.size(); ++row) take_row(one, typed[row]);
     }
   });
 }

@@ -18,23 +18,26 @@ enum registered_column : int {
   registered_owner_id, registered_transition_schema, registered_transition_name, registered_max_failures,
   registered_max_hold, registered_attached_at, registered_of_extension
 };
-constexpr const char* registered_column_names[] = {
-    "kind", "attached", "generation", "relation_schema", "relation_name", "relation_owner", "relation_owner_id",
-    "transition_schema", "transition_name", "max_failures", "max_hold", "attached_at", "of_extension"};
+constexpr column_type registered_layout[] = {
+    {"kind", TEXTOID}, {"attached", BOOLOID}, {"generation", INT8OID}, {"relation_schema", TEXTOID},
+    {"relation_name", TEXTOID}, {"relation_owner", TEXTOID}, {"relation_owner_id", OIDOID},
+    {"transition_schema", TEXTOID}, {"transition_name", TEXTOID}, {"max_failures", INT4OID}, {"max_hold", INT8OID},
+    {"attached_at", TIMESTAMPTZOID}, {"of_extension", BOOLOID}};
 
 enum kind_state_column : int { kind_state_floor = 2, kind_state_paused_reason = 6 };
-constexpr const char* kind_state_column_names[] = {
-    "kind", "version_floor", "pruned_to", "paused_at", "paused_by", "paused_reason"};
+constexpr column_type kind_state_layout[] = {
+    {"kind", TEXTOID}, {"version_floor", INT8OID}, {"pruned_to", TEXTOID}, {"paused_at", TIMESTAMPTZOID},
+    {"paused_by", TEXTOID}, {"paused_reason", TEXTOID}};
 // clang-format on
 
-constexpr own_table::description registered_sources{"recovery_sources", "recovery_sources_pkey",
-                                                    registered_column_names, registered_of_extension, 1};
-constexpr own_table::description kind_states{"recovery_kinds", "recovery_kinds_pkey", kind_state_column_names,
+constexpr own_table::description registered_sources{"recovery_sources", "recovery_sources_pkey", registered_layout,
+                                                    registered_of_extension, 1};
+constexpr own_table::description kind_states{"recovery_kinds", "recovery_kinds_pkey", kind_state_layout,
                                              kind_state_paused_reason, 1};
 
 // Calls `on_row` for the row of `kind`, or for all rows in key order. Like a query, it keeps its lock on the table.
 // `on_row` may raise only server errors, whose rollback ends the scan.
-template <class OnRow>
+template <const auto& Layout, class OnRow>
 void scan_registry(const own_table::description& what, std::optional<std::string_view> kind, OnRow on_row) {
   Relation const table = call([&] {
     Relation const opened = table_open(member_of_ours(what.name), AccessShareLock);
@@ -49,7 +52,8 @@ void scan_registry(const own_table::description& what, std::optional<std::string
     list_free(RelationGetIndexList(table));  // sets rd_pkindex
     return systable_beginscan(table, table->rd_pkindex, OidIsValid(table->rd_pkindex), snapshot, kind ? 1 : 0, &key);
   });
-  while (HeapTuple const row = call([&] { return systable_getnext(scan); })) on_row(row_columns(row, table->rd_att));
+  while (HeapTuple const row = call([&] { return systable_getnext(scan); }))
+    on_row(row_columns<Layout>(row, table->rd_att));
   call([&] {
     systable_endscan(scan);
     table_close(table, NoLock);
@@ -57,27 +61,26 @@ void scan_registry(const own_table::description& what, std::optional<std::string
   release_snapshot(snapshot);
 }
 
-std::optional<std::string_view> copy_of_column(const row_columns& row, int column) {
-  if (!row.has(column)) return std::nullopt;
-  return keep_text(row.text(column));
+std::optional<std::string_view> copy_of_text(std::optional<std::string_view> text) {
+  return text ? std::optional(keep_text(*text)) : std::nullopt;
 }
 
-source registered_source(const row_columns& row) {
+source registered_source(const row_columns<registered_layout>& row) {
   source one{};
-  one.kind = copy_of_column(row, registered_kind).value_or("");
+  one.kind = copy_of_text(row.maybe_text(registered_kind)).value_or("");
   one.generation = row.number(registered_generation);
-  one.schema = copy_of_column(row, registered_schema).value_or("");
-  one.name = copy_of_column(row, registered_name).value_or("");
-  one.owner = copy_of_column(row, registered_owner).value_or("");
-  one.owner_id = DatumGetObjectId(row.datum(registered_owner_id));
+  one.schema = copy_of_text(row.maybe_text(registered_schema)).value_or("");
+  one.name = copy_of_text(row.maybe_text(registered_name)).value_or("");
+  one.owner = copy_of_text(row.maybe_text(registered_owner)).value_or("");
+  one.owner_id = row.oid(registered_owner_id);
   one.of_extension = row.boolean(registered_of_extension);
-  one.transition_schema = copy_of_column(row, registered_transition_schema);
-  one.transition_name = copy_of_column(row, registered_transition_name);
+  one.transition_schema = copy_of_text(row.maybe_text(registered_transition_schema));
+  one.transition_name = copy_of_text(row.maybe_text(registered_transition_name));
   if (row.has(registered_max_failures)) one.max_failures = row.number32(registered_max_failures);
   if (row.has(registered_max_hold)) one.max_hold = row.number(registered_max_hold);
-  scan_registry(kind_states, one.kind, [&](const row_columns& state) {
+  scan_registry<kind_state_layout>(kind_states, one.kind, [&](const row_columns<kind_state_layout>& state) {
     one.version_floor = state.number(kind_state_floor);
-    one.paused = copy_of_column(state, kind_state_paused_reason);
+    one.paused = copy_of_text(state.maybe_text(kind_state_paused_reason));
   });
   return one;
 }
@@ -88,7 +91,7 @@ per_source<source> attached_sources() {
   per_source<source> attached;
   int omitted = 0;
   std::string_view first_omitted;
-  scan_registry(registered_sources, {}, [&](const row_columns& row) {
+  scan_registry<registered_layout>(registered_sources, {}, [&](const row_columns<registered_layout>& row) {
     if (!row.boolean(registered_attached)) return;
     if (attached.size() < attached.capacity()) attached.push_back(registered_source(row));
     else if (omitted++ == 0) first_omitted = registered_source(row).kind;
@@ -106,7 +109,7 @@ per_source<source> attached_sources() {
 
 std::optional<source> source_of(std::string_view kind) {
   std::optional<source> found;
-  scan_registry(registered_sources, kind, [&](const row_columns& row) {
+  scan_registry<registered_layout>(registered_sources, kind, [&](const row_columns<registered_layout>& row) {
     if (row.boolean(registered_attached)) found = registered_source(row);
   });
   return found;
@@ -114,7 +117,8 @@ std::optional<source> source_of(std::string_view kind) {
 
 std::int64_t current_floor(std::string_view kind) {
   std::int64_t floor = 0;
-  scan_registry(kind_states, kind, [&](const row_columns& state) { floor = state.number(kind_state_floor); });
+  scan_registry<kind_state_layout>(
+      kind_states, kind, [&](const row_columns<kind_state_layout>& state) { floor = state.number(kind_state_floor); });
   return floor;
 }
 

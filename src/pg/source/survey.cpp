@@ -33,6 +33,15 @@ namespace {
 
 enum class survey_of { workers, jobs };
 
+constexpr column_type surveyed_worker_layout[] = {{"worker", TEXTOID},
+                                                  {"jobs", INT8OID},
+                                                  {"oldest", TIMESTAMPTZOID},
+                                                  {"started", TIMESTAMPTZOID},
+                                                  {"next_lost_at", TIMESTAMPTZOID},
+                                                  {"next_id", TEXTOID}};
+constexpr column_type surveyed_job_layout[] = {
+    {"worker", TEXTOID}, {"id", TEXTOID}, {"lost_at", TIMESTAMPTZOID}, {"started", TIMESTAMPTZOID}};
+
 rows run_survey(source_plans& plans, const source& from, survey_of what, const survey_batch& batch,
                 std::optional<Datum> workers) {
   SPIPlanPtr& plan = (what == survey_of::workers ? plans.survey_workers : plans.survey_jobs)[batch.after ? 1 : 0];
@@ -61,7 +70,7 @@ rows run_survey(source_plans& plans, const source& from, survey_of what, const s
   return run_plan(plan, given, 0, sight::fresh);
 }
 
-template <class Row, class Convert>
+template <class Row, const auto& Layout, class Convert>
 std::span<const Row> read_survey(source_reader& reader, survey_of what, const survey_batch& batch,
                                  std::optional<Datum> workers, Convert convert) {
   std::span<const Row> result;
@@ -69,8 +78,8 @@ std::span<const Row> read_survey(source_reader& reader, survey_of what, const su
     rows const found = run_survey(plans, reader.from(), what, batch, workers);
     auto const count = static_cast<std::size_t>(found.size());
     Row* const kept = call([&] { return static_cast<Row*>(palloc(count * sizeof(Row))); });
-    for (int at = 0; at < found.size(); ++at)
-      new (kept + at) Row(convert(row_columns(found.tuple(at), found.descriptor())));
+    typed_rows<Layout> const typed(found);
+    for (int at = 0; at < found.size(); ++at) new (kept + at) Row(convert(typed[at]));
     result = {kept, count};
   };
   return reader.read_with(body) ? result : std::span<const Row>();
@@ -79,20 +88,22 @@ std::span<const Row> read_survey(source_reader& reader, survey_of what, const su
 }  // namespace
 
 std::span<const surveyed_worker> survey_workers(source_reader& reader, const survey_batch& batch) {
-  return read_survey<surveyed_worker>(reader, survey_of::workers, batch, {}, [](const row_columns& row) {
-    surveyed_worker worker{keep_text(row.text(1)), row.number(2), row.maybe_time(3), row.maybe_time(4), {}};
-    if (row.has(5)) worker.next = survey_position{row.time(5), keep_text(row.text(6))};
-    return worker;
-  });
+  return read_survey<surveyed_worker, surveyed_worker_layout>(
+      reader, survey_of::workers, batch, {}, [](const row_columns<surveyed_worker_layout>& row) {
+        surveyed_worker worker{keep_text(row.text(1)), row.number(2), row.maybe_time(3), row.maybe_time(4), {}};
+        if (row.has(5)) worker.next = survey_position{row.time(5), keep_text(row.text(6))};
+        return worker;
+      });
 }
 
 std::span<const surveyed_job> survey_jobs(source_reader& reader, const survey_batch& batch,
                                           std::optional<Datum> workers) {
   std::string_view worker;
-  return read_survey<surveyed_job>(reader, survey_of::jobs, batch, workers, [&](const row_columns& row) {
-    if (row.text(1) != worker) worker = keep_text(row.text(1));
-    return surveyed_job{worker, keep_text(row.text(2)), row.time(3), row.maybe_time(4)};
-  });
+  return read_survey<surveyed_job, surveyed_job_layout>(
+      reader, survey_of::jobs, batch, workers, [&](const row_columns<surveyed_job_layout>& row) {
+        if (row.text(1) != worker) worker = keep_text(row.text(1));
+        return surveyed_job{worker, keep_text(row.text(2)), row.time(3), row.maybe_time(4)};
+      });
 }
 
 }  // namespace ql3::pg

@@ -11,9 +11,9 @@ struct long_array {
   int length;
 };
 
-// 22023 for more than survey_batch_max elements.
-inline long_array read_long_array(const arguments& given, int position, const char* name) {
-  Datum const value = given.datum(position, name);
+// `type` is the array's. 22023 for more than survey_batch_max elements.
+inline long_array read_long_array(const arguments& given, int position, const char* name, Oid type = TEXTARRAYOID) {
+  Datum const value = given.datum(position, name, type);
   int const length = call([&] {
     ArrayType* const array = DatumGetArrayTypeP(value);
     return ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
@@ -26,8 +26,9 @@ inline long_array read_long_array(const arguments& given, int position, const ch
 }
 
 // An array with one element for each element of `first`.
-inline Datum read_parallel_array(const arguments& given, int position, const char* name, const long_array& first) {
-  long_array const array = read_long_array(given, position, name);
+inline Datum read_parallel_array(const arguments& given, int position, const char* name, const long_array& first,
+                                 Oid type = TEXTARRAYOID) {
+  long_array const array = read_long_array(given, position, name, type);
   if (array.length != first.length)
     throw error(
         sqlstate::invalid_parameter,
@@ -39,15 +40,11 @@ inline Datum read_parallel_array(const arguments& given, int position, const cha
 // Calls `check` for each element of a text[]. 22004 for a NULL element.
 template <class Check>
 void check_each_text(Datum array, const char* name, Check check) {
-  Datum* values = nullptr;
-  bool* nulls = nullptr;
-  int count = 0;
-  call(
-      [&] { deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &values, &nulls, &count); });
-  for (int at = 0; at < count; ++at) {
-    if (nulls[at])
+  array_elements const read(array, TEXTOID);
+  for (int at = 0; at < read.count; ++at) {
+    if (read.nulls[at])
       throw error(sqlstate::null_argument, (message_text<160>() << name << " must not contain nulls").view());
-    check(text_of(values[at]));
+    check(text_of(read.values[at]));
   }
 }
 

@@ -113,8 +113,8 @@ Datum sql_report_workers(FunctionCallInfo fcinfo) {
   });
   params report;
   report.text(owner).text(kind).add(workers.value).add(states).add(reasons);
-  report.add(read_parallel_array(given, 6, "alive_afters", workers));
-  report.add(read_parallel_array(given, 7, "alive_befores", workers));
+  report.add(read_parallel_array(given, 6, "alive_afters", workers, timestamptz_array));
+  report.add(read_parallel_array(given, 7, "alive_befores", workers, timestamptz_array));
   return BoolGetDatum(in_session([&] {
     require_kind(runtime, kind);
     hold_to_end("ql3_report_workers");

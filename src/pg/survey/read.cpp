@@ -16,8 +16,8 @@ survey_batch read_survey_batch(const arguments& given) {
         sqlstate::invalid_parameter,
         (message_text<128>() << "batch " << batch.size << " is outside the range 1 to " << survey_batch_max).view());
   if (!given.is_null(survey_after_lost_at) || !given.is_null(survey_after_id))
-    batch.after = survey_position{DatumGetTimestampTz(given.datum(survey_after_lost_at, "after_lost_at")),
-                                  given.text(survey_after_id, "after_id")};
+    batch.after =
+        survey_position{given.time(survey_after_lost_at, "after_lost_at"), given.text(survey_after_id, "after_id")};
   return batch;
 }
 

@@ -63,6 +63,7 @@ bounded<bool> scan_key_range(own_table& table, Snapshot snapshot, const key_batc
     ScanKeyEntryInitialize(&keys[2], 0, 2, BTLessEqualStrategyNumber, TEXTOID, C_COLLATION_OID, F_TEXT_LE, last);
     IndexScanDesc const scan = compat::index_begin(table.relation(), table.key_index(), snapshot, 3);
     scan->xs_want_itup = true;
+    require_column_type(RelationGetDescr(table.key_index()), 2, TEXTOID);
     index_rescan(scan, keys, 3, nullptr, 0);
     std::size_t next = 0;
     for (std::size_t read = 0; read < range_entries_initial + range_entries_per_key * next; ++read) {

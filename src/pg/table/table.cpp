@@ -61,15 +61,24 @@ void walk(Relation table, Relation index, Snapshot snapshot, TupleTableSlot* slo
 }  // namespace
 
 void require_columns(Relation table, const own_table::description& what) {
-  for (int at = 0; at < what.column_count; ++at)
-    if (at >= table->rd_att->natts || TupleDescAttr(table->rd_att, at)->attisdropped ||
-        strcmp(NameStr(TupleDescAttr(table->rd_att, at)->attname), what.columns[at]) != 0)
+  for (int at = 0; at < what.column_count; ++at) {
+    const column_type& wanted = what.columns[at];
+    const FormData_pg_attribute* const found = at < table->rd_att->natts ? TupleDescAttr(table->rd_att, at) : nullptr;
+    if (found == nullptr || found->attisdropped || strcmp(NameStr(found->attname), wanted.name) != 0)
       ereport(
           ERROR,
           (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
            errmsg("the tables of ql3 are not as installed: \"%s\" has no column \"%s\" in its place", what.name,
-                  what.columns[at]),
+                  wanted.name),
            errhint("Run ql3.ql3_ready() to list the differences. Undo them, or restore a dump into a new database.")));
+    if (found->atttypid != wanted.type && !is_stored_as(found->atttypid, wanted.type))
+      ereport(
+          ERROR,
+          (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+           errmsg("the tables of ql3 are not as installed: column \"%s\" of \"%s\" has type %s instead of %s",
+                  wanted.name, what.name, format_type_be(found->atttypid), format_type_be(wanted.type)),
+           errhint("Run ql3.ql3_ready() to list the differences. Undo them, or restore a dump into a new database.")));
+  }
 }
 
 namespace {
@@ -198,8 +207,7 @@ HeapTuple own_table::find(Snapshot snapshot, const char* index, const index_keys
       CHECK_FOR_INTERRUPTS();
       if (wanted != nullptr && !wanted(read_slot_)) return true;
       if (which == pick::least || which == pick::most) {
-        bool null;
-        std::int32_t const here = DatumGetInt32(slot_getattr(read_slot_, column, &null));
+        std::int32_t const here = DatumGetInt32(checked_column(read_slot_, column, INT4OID));
         if (found != nullptr && (which == pick::least ? here >= best : here <= best)) return true;
         best = here;
         found = copy_of(read_slot_);

@@ -82,12 +82,12 @@ using row_test = bool (*)(TupleTableSlot*);
 // abort of the (sub)transaction closes what is open.
 class own_table {
  public:
-  // `columns` are the names that the table must begin with, in order (55000 otherwise); the first `key_columns` of them
+  // `columns` are those that the table must begin with, in order (55000 otherwise); the first `key_columns` of them
   // tell a row apart.
   struct description {
     const char* name;
     const char* key_index;
-    const char* const* columns;
+    const column_type* columns;
     int column_count;
     int key_columns;
   };
@@ -172,7 +172,7 @@ class own_table {
   bool plain_;
 };
 
-// 55000 unless the table begins with these columns. REQUIRES: inside a leaf.
+// 55000 unless the table begins with these columns, of these types. REQUIRES: inside a leaf.
 void require_columns(Relation table, const own_table::description& what);
 
 // An index of ours, fit to be read: 55000 when it is not valid. REQUIRES: inside a leaf.

@@ -193,7 +193,7 @@ HeapTuple own_table::by_statement(const char* verb, HeapTuple before, const chan
       if (TupleDescAttr(descriptor, at)->attgenerated != '\0') continue;
       if (!is_insert && !is_key && !to.replaced[at]) continue;
       add(at);
-      const char* const name = quote_identifier(what_->columns[at]);
+      const char* const name = quote_identifier(what_->columns[at].name);
       if (is_insert) {
         appendStringInfo(&names, "%s%s", count > 1 ? ", " : "", name);
         appendStringInfo(&places, "%s$%d", count > 1 ? ", " : "", count);
@@ -206,7 +206,7 @@ HeapTuple own_table::by_statement(const char* verb, HeapTuple before, const chan
     else if (strcmp(verb, "DELETE") == 0) appendStringInfo(&statement, "DELETE FROM ql3.%s", what_->name);
     else appendStringInfo(&statement, "UPDATE ql3.%s SET %s", what_->name, names.data);
     for (int at = 0; !is_insert && at < what_->key_columns; ++at)
-      appendStringInfo(&statement, "%s%s = $%d", at == 0 ? " WHERE " : " AND ", what_->columns[at], at + 1);
+      appendStringInfo(&statement, "%s%s = $%d", at == 0 ? " WHERE " : " AND ", what_->columns[at].name, at + 1);
     int const code = SPI_execute_with_args(statement.data, count, types, values, nulls, false, 0);
     MemoryContextSwitchTo(memory);
     if (code < 0) elog(ERROR, "could not write to a ql3 table: %s", SPI_result_code_string(code));
