@@ -27,7 +27,7 @@ func Open(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	}
 	// pgx would send a misspelled sslmode to the server as a setting, and authenticate without the intended TLS first.
 	for name := range config.ConnConfig.RuntimeParams {
-		if strings.HasPrefix(strings.ToLower(name), "ssl") {
+		if strings.HasPrefix(strings.ToLower(name), "ssl") || slices.Contains(securityParameters, parameterKey(name)) {
 			return nil, fmt.Errorf("ql3: the connection string is not valid: unknown parameter %q", name)
 		}
 	}
@@ -38,6 +38,9 @@ var (
 	urlParts  = regexp.MustCompile(`(?s)^([\w+:.-]+)://([^?]*)\??(.*)$`)
 	urlScheme = regexp.MustCompile(`(?i)^(jdbc:)?(postgres|postgresql|postgis|pgsql|psql|pg|ecto)(\+\w+)?$`)
 	sslModes  = []string{"disable", "allow", "prefer", "require", "verify-ca", "verify-full"}
+
+	// pgx knows these only in some versions.
+	securityParameters = []string{"requiressl", "requireauth", "channelbinding"}
 
 	renamedParameters = map[string]string{"applicationname": "application_name", "connecttimeout": "connect_timeout"}
 

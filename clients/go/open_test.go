@@ -24,3 +24,21 @@ func TestApplicationURLs(t *testing.T) {
 		}
 	}
 }
+
+func TestSystemRootsAreVerified(t *testing.T) {
+	for _, query := range []string{"sslrootcert=system", "sslrootcert=system&sslmode=prefer", "sslrootcert=system&sslnegotiation=direct",
+		"sslmode=verify-full&ssl=true"} {
+		pool, err := Open(t.Context(), "postgres://app:secret@localhost/app?"+query)
+		if err != nil {
+			t.Fatal(query, err)
+		}
+		config := pool.Config().ConnConfig
+		pool.Close()
+		if config.TLSConfig == nil || config.TLSConfig.InsecureSkipVerify || config.TLSConfig.ServerName != "localhost" || len(config.Fallbacks) > 0 {
+			t.Errorf("%s does not verify the server", query)
+		}
+	}
+	if _, err := Open(t.Context(), "postgres://app:secret@localhost/app?requiressl=1"); err == nil {
+		t.Error("requiressl is ignored")
+	}
+}

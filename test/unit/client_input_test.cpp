@@ -35,6 +35,7 @@ TEST(InputConnectionString, TranslatesWithoutWeakeningTls) {
       {"ecto://db/app?sslmode=verify-ca&ssl=false", "sslmode=verify-ca"},
       {"postgresql+asyncpg://db/app?ssl=verify-ca", "sslmode=verify-ca"},
       {"postgres://db/app?sslmode=verify-full&ssl=true&pool=5", "sslmode=verify-full"},
+      {"postgres://db/app?sslmode=verify-full&ssl=true", "sslmode=verify-full"},
       {"postgres://db/app?sslaccept=strict&sslmode=require", "sslmode=verify-full"},
       {"postgres://db/app?schema=x&channelBinding=require", "channel_binding=require"}};
   for (const auto& [typed, query] : cases) {
@@ -51,6 +52,7 @@ TEST(InputConnectionString, NamesTheCauseButNotThePassword) {
       {"postgres://db/app?schema=public?sslmode=require", "separate parameters with &"},
       {"postgres://db/app?sslidentity=hunter2", "sslidentity"},
       {"ecto://db/app?ssl=true&sslmode=disable", "sslmode"},
+      {"postgres://db/app?sslmode=verify-full&sslmode=prefer", "sslmode"},
       {"postgres://app:hunter2@[::1/app", "IPv6"},
       {"mysql://app:hunter2@db/app", "\"mysql\""},
       {"jdbc:postgresql:app", "jdbc:"},

@@ -8,6 +8,7 @@
 
 #include "client/database/login_observer.hpp"
 #include "client/database/server_certificate.hpp"
+#include "client/database/system_roots.hpp"
 #include "client/input/url_parameters.hpp"
 #include "client/store_error.hpp"
 
@@ -41,6 +42,11 @@ StoreError why_unreachable(std::string_view message) {
        "gssencmode requires GSSAPI, which this build of ql3 lacks; build ql3 from source"},
       {"GSSAPI authentication not supported", unreachable,
        "the server requires GSSAPI, which this build of ql3 lacks; build ql3 from source"},
+      {"may not be used with sslrootcert=system", invalid,
+       "the connection string is not valid: sslrootcert=system requires sslmode=verify-full"},
+      {"may not be used with sslnegotiation=direct", invalid,
+       "the connection string is not valid: sslnegotiation=direct requires sslmode=require or "
+       "stronger"},
       {"authentication failed", unreachable, "authentication failed"},
       {"no password supplied", unreachable, "a password is needed"},
       {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
@@ -137,13 +143,18 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
   // After it, what is not the user's choice.
   if (options.read_write) set("target_session_attrs", "read-write");
   set("client_encoding", client_encoding);
+  const std::optional<std::string> system_roots = system_roots_file(options.dsn);
+  if (system_roots) {
+    set("sslrootcert", system_roots->c_str());
+    set("sslmode", "verify-full");
+  }
   set(nullptr, nullptr);
 
   LibpqConnection link(PQconnectdbParams(names.data(), values.data(), 1), PQfinish);
   if (!link) throw std::bad_alloc();
   if (PQstatus(link.get()) != CONNECTION_OK) {
     const std::string_view message = PQerrorMessage(link.get());
-    // libpq before 16 says no more than this.
+    // libpq gives the reason only for sslrootcert=system, and only from version 16 on.
     if (message.find("certificate verify failed\n") != std::string_view::npos &&
         certificate_has_expired(names, values)) {
       throw StoreError(StoreCode::unreachable, expired);

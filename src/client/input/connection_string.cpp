@@ -93,13 +93,26 @@ void check_url_address(LibpqSettings settings) {
   }
 }
 
+// In libpq the last setting wins, so "sslmode=verify-full&ssl=true" would verify nothing.
+bool loses_verification(std::string_view url, const std::string& effective_mode) {
+  const auto asks_for = [url](std::string_view mode) {
+    return url.find(fmt::format("?sslmode={}", mode)) != url.npos ||
+           url.find(fmt::format("&sslmode={}", mode)) != url.npos;
+  };
+  if (effective_mode == "verify-full") return false;
+  return asks_for("verify-full") || (asks_for("verify-ca") && effective_mode != "verify-ca");
+}
+
 std::string translate_database_url(std::string_view url, const std::string& scheme,
                                    UnknownParameters unknown) {
   const UrlDialect dialect = dialect_of_scheme(scheme);
   if (const auto settings = parse_with_libpq(url)) {
     check_url_address(*settings);
     const auto mode = settings->find("sslmode");
-    if (mode == settings->end() || is_libpq_sslmode(mode->second)) return std::string(url);
+    if (mode == settings->end() ||
+        (is_libpq_sslmode(mode->second) && !loses_verification(url, mode->second))) {
+      return std::string(url);
+    }
   }
   check_percent_escapes(url);
   const std::string_view rest = url.substr(scheme.size() + 3);
@@ -130,6 +143,29 @@ std::string_view skip_conninfo_value(std::string_view text) {
   }
   if (is_quoted) reject_connection_string("a quoted value has no closing quote");
   return {};
+}
+
+// The keyword=value string without the sslnegotiation that this libpq does not know.
+std::string without_sslnegotiation(std::string_view text) {
+  if (is_libpq_keyword("sslnegotiation")) return std::string(text);
+  std::string kept;
+  std::optional<std::string_view> dropped;
+  for (std::size_t equals = text.find('='); equals != text.npos; equals = text.find('=')) {
+    const std::size_t start = std::min(text.find_first_not_of(" \t\r\n", equals + 1), text.size());
+    const std::size_t end = text.size() - skip_conninfo_value(text.substr(start)).size();
+    if (trimmed(text.substr(0, equals)) == "sslnegotiation") {
+      dropped = trimmed(text.substr(start, end - start));
+    } else {
+      kept += text.substr(0, end);
+    }
+    text.remove_prefix(end);
+  }
+  kept += text;
+  if (auto settings = parse_with_libpq(kept); settings && dropped) {
+    check_dropped_sslnegotiation(without_enclosing_quotes(*dropped), (*settings)["sslmode"],
+                                 (*settings)["sslrootcert"]);
+  }
+  return kept;
 }
 
 // Finds out why libpq rejected a string that is not a URL.
@@ -167,8 +203,10 @@ std::string to_libpq_dsn(std::string_view typed, UnknownParameters unknown) {
   if (parse_with_libpq(typed)) return std::string(typed);
   // An empty result would silently select libpq's default database.
   if (text.empty()) reject_connection_string("it has only quotes or invisible characters");
-  if (!parse_with_libpq(text)) reject_conninfo(text);
-  return std::string(text);
+  std::string conninfo =
+      text.find("sslnegotiation") == text.npos ? std::string(text) : without_sslnegotiation(text);
+  if (!parse_with_libpq(conninfo)) reject_conninfo(conninfo);
+  return conninfo;
 }
 
 }  // namespace ql3::input

@@ -57,6 +57,9 @@ constexpr std::string_view untranslatable_parameters[] = {"sslidentity",      "s
                                                           "sslfactoryarg",    "sslhostnameverifier",
                                                           "targetServerType", "socketFactory"};
 
+// These restrict how the client logs in, so an older libpq must not ignore them.
+constexpr std::string_view libpq_16_parameters[] = {"require_auth", "sslcertmode"};
+
 constexpr std::string_view libpq_sslmodes[] = {"disable", "allow",     "prefer",
                                                "require", "verify-ca", "verify-full"};
 
@@ -68,7 +71,8 @@ bool lists_parameter(std::span<const std::string_view> list, std::string_view na
 bool may_affect_connection(std::string_view name) {
   const std::string lower = lower_case(name);
   const auto words = {"ssl", "tls", "cert", "encrypt", "secur", "trust", "verif", "host", "socket"};
-  return lists_parameter(untranslatable_parameters, name) || suggest_name(name, libpq_keywords()) ||
+  return lists_parameter(untranslatable_parameters, name) ||
+         lists_parameter(libpq_16_parameters, name) || suggest_name(name, libpq_keywords()) ||
          std::ranges::any_of(words,
                              [&](const char* word) { return lower.find(word) != lower.npos; });
 }
@@ -175,6 +179,15 @@ bool is_libpq_sslmode(std::string_view value) {
   return std::count(std::begin(libpq_sslmodes), std::end(libpq_sslmodes), value) > 0;
 }
 
+void check_dropped_sslnegotiation(std::string_view value, std::string_view sslmode,
+                                  std::string_view sslrootcert) {
+  if (value == "postgres") return;
+  if (value != "direct") reject_connection_string("check the value of sslnegotiation");
+  if (sslmode == "require" || sslmode.starts_with("verify-")) return;
+  if (sslmode.empty() && sslrootcert == "system") return;
+  reject_connection_string("sslnegotiation=direct requires sslmode=require or stronger");
+}
+
 void reject_connection_string(std::string_view cause) {
   throw StoreError(StoreCode::invalid,
                    fmt::format("the connection string is not valid: {}", cause));
@@ -187,6 +200,9 @@ void reject_unknown_parameter(std::string_view name, bool follows_password) {
   if (is_identifier) {
     if (lists_parameter(untranslatable_parameters, name)) {
       reject_connection_string(fmt::format("parameter \"{}\" has no equivalent in libpq", name));
+    }
+    if (lists_parameter(libpq_16_parameters, name) && PQlibVersion() < 160000) {
+      reject_connection_string(fmt::format("parameter \"{}\" requires libpq 16 or later", name));
     }
     if (const auto similar = suggest_name(name, libpq_keywords())) {
       reject_connection_string(
@@ -204,6 +220,8 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
   std::vector<std::string> translated;
   UrlTlsSettings tls(dialect);
   bool follows_password = false;
+  std::optional<std::string> dropped_negotiation;
+  std::string root_certificate;
   std::istringstream pairs{std::string(query)};
   for (std::string pair; std::getline(pairs, pair, '&');) {
     if (pair.empty()) continue;
@@ -217,6 +235,9 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
       }
       translated.push_back(*keyword + "=" + libpq_query_value(value, dialect));
       follows_password = follows_password || keyword->ends_with("password");
+      if (*keyword == "sslrootcert") root_certificate = value;
+    } else if (same_name(name, "sslnegotiation")) {
+      dropped_negotiation = value;
     } else if (!lists_parameter(application_only_parameters, name) &&
                (unknown == UnknownParameters::reject || follows_password ||
                 may_affect_connection(name))) {
@@ -229,9 +250,10 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
           name));
     }
   }
-  if (const std::string mode = tls.sslmode(); !mode.empty()) {
-    translated.push_back("sslmode=" + mode);
-  }
+  const std::string mode = tls.sslmode();
+  if (!mode.empty()) translated.push_back("sslmode=" + mode);
+  if (dropped_negotiation)
+    check_dropped_sslnegotiation(*dropped_negotiation, mode, root_certificate);
   return fmt::format("{}", fmt::join(translated, "&"));
 }
 

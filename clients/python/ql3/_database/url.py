@@ -2,7 +2,9 @@
 
 import functools
 import importlib
+import os
 import re
+import ssl
 from typing import Any, Callable, Optional
 
 # These configure the application's pool, driver or session. None selects the server, the role or TLS.
@@ -21,6 +23,7 @@ _IGNORED = frozenset("""
 _RENAMED = {"applicationname": "application_name", "connecttimeout": "connect_timeout"}
 _SSLMODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 _URL = re.compile(r"([\w+:.-]+)://((?:[^@/]*@)?[^?]*)\??(.*)", re.S)
+_PAIR = re.compile(r"(\w+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|[^\\\s])*)", re.S)
 _SCHEME = re.compile(r"(jdbc:)?(postgres|postgresql|postgis|pgsql|psql|pg|ecto)(\+\w+)?", re.I)
 
 
@@ -82,7 +85,7 @@ def translate(text: str) -> str:
     return f"postgresql://{location}{_translate_query(query, scheme in ('postgres', 'postgresql'))}"
 
 
-def _driver() -> tuple[Any, Callable[[str], object]]:
+def _driver() -> tuple[Any, Callable[[str], dict[str, Any]]]:
     """The installed driver, and its parser of connection strings."""
     for name, module, parser in (("psycopg", "conninfo", "conninfo_to_dict"), ("psycopg2", "extensions", "parse_dsn")):
         try:
@@ -92,13 +95,51 @@ def _driver() -> tuple[Any, Callable[[str], object]]:
     raise ImportError("connecting by URL requires a driver: pip install 'psycopg[binary]'")
 
 
+def _libpq_version(driver: Any) -> int:
+    return int(driver.pq.version() if hasattr(driver, "pq") else driver.extensions.libpq_version())
+
+
+def _without_sslnegotiation(conninfo: str) -> tuple[str, Optional[str]]:
+    """A libpq before 17 does not know this parameter. It asks the server for TLS first, which protects the connection equally."""
+    if url := _URL.fullmatch(conninfo):
+        pairs = url[3].split("&")
+        values = [pair.partition("=")[2] for pair in pairs if pair.startswith("sslnegotiation=")]
+        query = "&".join(pair for pair in pairs if not pair.startswith("sslnegotiation="))
+        return (f"{url[1]}://{url[2]}?{query}".removesuffix("?"), values[-1]) if values else (conninfo, None)
+    for pair in _PAIR.finditer(conninfo):
+        if pair[1] == "sslnegotiation":
+            return conninfo[:pair.start()] + conninfo[pair.end():], pair[2].strip("'")
+    return conninfo, None
+
+
+def _older_libpq_settings(given: dict[str, Any], version: int, negotiation: Optional[str]) -> dict[str, str]:
+    """The checks of newer versions of libpq, and the settings that give sslrootcert=system its meaning from version 16."""
+    is_system = given.get("sslrootcert", os.environ.get("PGSSLROOTCERT")) == "system"
+    mode = given.get("sslmode") or os.environ.get("PGSSLMODE") or ("verify-full" if is_system else "prefer")
+    if negotiation not in (None, "postgres", "direct"):
+        raise _invalid("sslnegotiation must be postgres or direct")
+    if negotiation == "direct" and mode in ("disable", "allow", "prefer"):
+        raise _invalid("sslnegotiation=direct requires sslmode=require or stronger")
+    if version >= 160000 or not is_system:
+        return {}
+    if mode != "verify-full":
+        raise _invalid("sslrootcert=system requires sslmode=verify-full")
+    # An older libpq would take the word for a file's name, and connect without verification because the file is missing.
+    paths = ssl.get_default_verify_paths()
+    return {"sslmode": "verify-full", "sslrootcert": paths.cafile or f"{paths.capath or paths.openssl_capath}/ca-certificates.crt"}
+
+
 @functools.lru_cache(maxsize=32)
 def connector(text: str) -> Callable[[], Any]:
     conninfo = translate(text)
     driver, parse = _driver()
+    version = _libpq_version(driver)
+    conninfo, negotiation = _without_sslnegotiation(conninfo) if version < 170000 else (conninfo, None)
     try:
-        parse(conninfo)
-        return lambda: driver.connect(conninfo)
+        given = parse(conninfo)
+        _older_libpq_settings(given, version, negotiation)
+        # The environment is read at each connection, as libpq reads it.
+        return lambda: driver.connect(conninfo, **_older_libpq_settings(given, version, negotiation))
     except driver.Error as error:  # libpq quotes the input, so its error must not even become the context of ours.
         unknown = re.search(r'(?:query parameter:|connection option) "(\w+)"', str(error))
     if unknown and "password" not in conninfo.rpartition(unknown[1])[0]:

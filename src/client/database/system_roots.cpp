@@ -1,0 +1,68 @@
+#include "client/database/system_roots.hpp"
+
+#include <array>
+#include <cstdlib>
+#include <memory>
+#include <new>
+#include <string_view>
+
+#include <libpq-fe.h>
+#include <openssl/x509.h>
+#include <unistd.h>
+
+#include "client/input/url_parameters.hpp"
+
+namespace ql3 {
+
+namespace {
+
+using ConninfoOptions = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+
+std::string conninfo_value(const ConninfoOptions& options, std::string_view keyword) {
+  for (const PQconninfoOption* each = options.get(); each != nullptr && each->keyword != nullptr;
+       ++each) {
+    if (keyword == each->keyword && each->val != nullptr) return each->val;
+  }
+  return {};
+}
+
+// The settings after libpq has added those of the service file and the environment. It does that
+// only for a connection, so this starts one that it rejects before any lookup or I/O: one host
+// cannot have two addresses.
+ConninfoOptions effective_conninfo(const std::string& dsn) {
+  const std::array<const char*, 4> names = {"dbname", "host", "hostaddr", nullptr};
+  const std::array<const char*, 4> values = {dsn.c_str(), "none", "none,none", nullptr};
+  const std::unique_ptr<PGconn, decltype(&PQfinish)> rejected(
+      PQconnectStartParams(names.data(), values.data(), 1), PQfinish);
+  ConninfoOptions options(PQconninfo(rejected.get()), PQconninfoFree);
+  if (!options) throw std::bad_alloc();
+  return options;
+}
+
+std::string variable_or(const char* name, const char* otherwise) {
+  const char* const value = std::getenv(name);
+  return value != nullptr && *value != '\0' ? value : otherwise;
+}
+
+}  // namespace
+
+std::optional<std::string> system_roots_file(const std::string& dsn) {
+  if (PQlibVersion() >= 160000) return std::nullopt;
+  const ConninfoOptions effective = effective_conninfo(dsn);
+  if (conninfo_value(effective, "sslrootcert") != "system") return std::nullopt;
+
+  const std::string mode = conninfo_value(effective, "sslmode");
+  const ConninfoOptions typed(PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
+  const bool is_default = mode == "prefer" && conninfo_value(typed, "sslmode").empty() &&
+                          variable_or("PGSSLMODE", "").empty();
+  if (mode != "verify-full" && !is_default) {
+    input::reject_connection_string("sslrootcert=system requires sslmode=verify-full");
+  }
+
+  // This libpq reads no directory of certificates. If the file is missing, it does not connect.
+  const std::string file = variable_or("SSL_CERT_FILE", X509_get_default_cert_file());
+  if (access(file.c_str(), R_OK) == 0) return file;
+  return variable_or("SSL_CERT_DIR", X509_get_default_cert_dir()) + "/ca-certificates.crt";
+}
+
+}  // namespace ql3
