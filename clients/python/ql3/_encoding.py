@@ -81,13 +81,17 @@ def encode_arguments(arguments: object) -> str:
     return _serialize(converted)
 
 
+def as_json(value: object) -> str:
+    return _serialize(_convert(value, canonical=False))
+
+
 def encode_result(value: object, ascii_only: bool = False) -> str:
     """The detail to store. Never raises: a success must be stored whatever the action returned."""
     if isinstance(value, str) and not ascii_only and "\0" not in value and not value.startswith("ql3:"):
         if len(value.encode("utf-8", "replace")) <= MAX_TEXT_BYTES:
             return value
     try:
-        text = _serialize(_convert(value, canonical=False))
+        text = as_json(value)
     except Exception:
         return OMITTED_PREFIX + "not_json"
     return JSON_PREFIX + text if len(text) <= MAX_RESULT_BYTES else OMITTED_PREFIX + "too_large"

@@ -9,7 +9,7 @@ from ._background import log
 from ._call import Call
 from ._encoding import decode_result
 from ._errors import Busy, Conflict, Failed, Halted, NotSent, OnceError, OutcomeUnknown, ResultUnavailable
-from ._restore import restore, return_type
+from ._restore import AmbiguousUnion, restore, return_type
 from ._result import Result
 
 _ERRORS: dict[str, tuple[type[OnceError], str]] = {
@@ -78,12 +78,13 @@ class RaisingCall:
             raise self._unavailable(result.omitted)
         try:
             return restore(result.value, hint)
+        except AmbiguousUnion as error:
+            raise self._unavailable("wrong_type", f"{error}; give each member a Literal field with its own value") from error
         except Exception as error:
             raise self._unavailable("wrong_type") from error
 
-    def _unavailable(self, reason: str) -> ResultUnavailable:
-        error = ResultUnavailable(f"{self._describe()} succeeded before, but its result cannot be returned ({reason}); "
-                                  'if the action has no result, annotate it with "-> None"')
+    def _unavailable(self, reason: str, advice: str = 'if the action has no result, annotate it with "-> None"') -> ResultUnavailable:
+        error = ResultUnavailable(f"{self._describe()} succeeded before, but its result cannot be returned ({reason}); {advice}")
         error.reason = reason
         return error
 

@@ -14,10 +14,15 @@ import typing
 import uuid
 from typing import Any, Callable, Union
 
+from ._encoding import as_json
 from ._models import is_pydantic_model
 
 _UNIONS = (Union, getattr(types, "UnionType", Union))  # X | Y requires Python 3.10
 _JSON_SCALARS = (type(None), bool, int, float, str)
+
+
+class AmbiguousUnion(TypeError):
+    """Several members of a union have this JSON form, so the one that the action returned is not known."""
 
 
 def return_type(action: Any) -> Any:
@@ -49,7 +54,7 @@ def restore(stored: Any, hint: Any) -> Any:
     if not isinstance(kind, type):
         return stored
     if is_pydantic_model(kind):
-        return typing.cast(Any, kind).model_validate_json(json.dumps(stored))
+        return _restore_model(stored, kind)
     if dataclasses.is_dataclass(kind):
         return _restore_dataclass(stored, kind)
     if issubclass(kind, (enum.Enum, decimal.Decimal, uuid.UUID, pathlib.PurePath)):
@@ -75,17 +80,69 @@ def _expect(stored: Any, kind: type) -> Any:
 
 
 def _restore_union(stored: Any, members: tuple[Any, ...]) -> Any:
-    """The first member that fits."""
+    """The only member that can have produced `stored`. A guess could turn a decline into an approval."""
+    members = tuple(member for member in members if member is not type(None))
+    if len(members) == 1 and members[0] not in _JSON_SCALARS:
+        return restore(stored, members[0])
+    fitting = []
     for member in members:
         try:
-            if member in _JSON_SCALARS:
-                return _expect(stored, member)
-            return restore(stored, member)
+            fitting.append(_restore_member(stored, member))
+        except AmbiguousUnion:
+            raise
         except Exception:
             continue
-    if isinstance(stored, int) and float in members:
-        return stored
-    raise TypeError(f"{type(stored).__name__} fits no member of the union")
+    # A member can accept what it would never have written, as Decimal accepts a number.
+    values = [value for value in fitting if _encodes_as(value, stored)] or fitting
+    if not values:
+        raise TypeError(f"{type(stored).__name__} fits no member of the union")
+    if any(value != values[0] or repr(value) != repr(values[0]) for value in values[1:]):
+        raise AmbiguousUnion(f"the stored value fits several members of a union: {', '.join(type(value).__name__ for value in values)}")
+    return values[0]
+
+
+def _restore_member(stored: Any, member: Any) -> Any:
+    """Unlike restore(), this raises where the value would only keep its JSON form, or contradicts a Literal."""
+    if member in _JSON_SCALARS:
+        return stored if member is float and isinstance(stored, int) else _expect(stored, member)
+    kind = typing.get_origin(member) or member
+    if kind is typing.Annotated:
+        return _restore_member(stored, typing.get_args(member)[0])
+    if hasattr(member, "__supertype__"):
+        return _restore_member(stored, member.__supertype__)
+    if kind is typing.Literal:
+        return next(choice for choice in typing.get_args(member) if _encodes_as(choice, stored))
+    value = restore(stored, member)
+    if not isinstance(kind, type) or kind is Any or getattr(kind, "_is_protocol", False):
+        return value
+    if dataclasses.is_dataclass(kind) or hasattr(kind, "__total__"):
+        for name, hint in _field_types(kind).items():
+            if typing.get_origin(hint) is typing.Literal and name in stored:
+                _restore_member(stored[name], hint)
+    # A mapping of any class is restored as a dict.
+    return value if issubclass(kind, collections.abc.Mapping) else _expect(value, kind)
+
+
+def _encodes_as(value: Any, stored: Any) -> bool:
+    try:
+        return json.dumps(json.loads(as_json(value)), sort_keys=True) == json.dumps(stored, sort_keys=True)
+    except Exception:
+        return False
+
+
+def _restore_model(stored: Any, kind: Any) -> Any:
+    """pydantic picks one of the members that fit a field's union, so the fields are checked first."""
+    model = kind.model_validate_json(json.dumps(stored))
+    is_root = getattr(kind, "__pydantic_root_model__", False)
+    for name, field in kind.model_fields.items():
+        try:
+            if field.discriminator is None:
+                restore(stored if is_root else stored[field.serialization_alias or name], field.annotation)
+        except AmbiguousUnion:
+            raise
+        except Exception:  # Only pydantic knows some of its types.
+            continue
+    return model
 
 
 def _field_types(kind: type) -> dict[str, Any]:
