@@ -92,7 +92,7 @@ void wait_out_outage(const std::future<void>& recording, const WorkerEnd& end) {
 }  // namespace
 
 void record_and_exit(const Launch& launch, Registry& registry, const StateFile& state,
-                     const WorkerEnd& end) {
+                     const ServiceUnit& unit, const WorkerEnd& end) {
   const bool handed_over = was_handed_over(launch.self);
   if (handed_over) state.remove();
   const bool is_kept = !handed_over && state.note_exit(end.wait_status);
@@ -112,7 +112,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   };
   const std::future<void> recording = std::async(std::launch::async, record);
   const bool is_busy = recording.wait_for(usual_exit_wait) != std::future_status::ready;
-  if (is_busy && progress == ExitProgress::unrecorded && (!is_kept || end.was_stopped)) {
+  if (is_busy && progress == ExitProgress::unrecorded && !is_kept) {
     wait_out_outage(recording, end);
   }
 
@@ -128,8 +128,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     log::warn("sessions of {} may still be active; another wrapper will release its jobs",
               launch.self.tag);
   }
-  // Restart=on-failure and its like would not replace a worker that exits with 0 on SIGTERM.
-  _exit(shell_status(end.needs_restart && end.wait_status == 0 ? SIGTERM : end.wait_status));
+  unit.exit_like_worker(end.wait_status, end.needs_restart);
 }
 
 void record_predecessors(const Launch& launch, Registry& registry) {

@@ -5,13 +5,13 @@
 
 #include "cli/run/launch.hpp"
 #include "cli/run/registry.hpp"
+#include "cli/run/service_unit.hpp"
 #include "cli/run/state_file.hpp"
 
 namespace ql3::cli::wrapper {
 
 struct WorkerEnd {
   int wait_status;
-  bool was_stopped;  // by a stop signal, so that no successor may follow
   // Waits until no other thread uses the registry, and returns whether errors are worth a retry.
   std::function<bool()> acquire;
   // Whether a stop signal has arrived since the last call.
@@ -23,7 +23,7 @@ struct WorkerEnd {
 // worker's status. It waits 5 s for the database, and 30 s if the record would otherwise be lost.
 // REQUIRES: every descendant was reaped.
 [[noreturn]] void record_and_exit(const Launch& launch, Registry& registry, const StateFile& state,
-                                  const WorkerEnd& end);
+                                  const ServiceUnit& unit, const WorkerEnd& end);
 
 // Records the exits that other wrappers have left in the directory of --state. Throws StoreError.
 void record_predecessors(const Launch& launch, Registry& registry);

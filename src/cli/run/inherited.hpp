@@ -5,12 +5,15 @@
 
 #include <sys/types.h>
 
+#include "cli/run/service_unit.hpp"
+
 namespace ql3::cli::wrapper {
 
 struct Inherited {
   sigset_t signal_mask;
   sighandler_t child_handler;  // SIG_DFL or SIG_IGN
   pid_t process_group;
+  ServiceUnit unit;
 };
 
 }  // namespace ql3::cli::wrapper

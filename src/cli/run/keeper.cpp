@@ -22,6 +22,7 @@
 #include "cli/log.hpp"
 #include "cli/run/exit_record.hpp"
 #include "cli/run/gradual_resume.hpp"
+#include "cli/run/group_sentinel.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/registry.hpp"
 #include "cli/run/renewer.hpp"
@@ -43,18 +44,6 @@ Descriptor keeper_signals() {
   return Descriptor(checked(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK), "signalfd"));
 }
 
-// "pkill ql3" must signal only the outer process, or it would pass for a signal to every process.
-// The worker's command stays in the title, because "pkill -f" for it does signal every process.
-void retitle_keeper() {
-  constexpr std::string_view title = "keeper";
-  prctl(PR_SET_NAME, title.data());
-  char* const words = program_invocation_name;
-  std::size_t length = std::strlen(words);
-  if (std::string_view(words + length + 1) == "run") length += std::strlen(" run");
-  std::fill_n(words, length, ' ');
-  title.copy(words, length);
-}
-
 bool is_job_control(int signal) {
   return signal == SIGCONT || signal == SIGTSTP || signal == SIGTTIN || signal == SIGTTOU;
 }
@@ -64,25 +53,27 @@ class Keeper {
   Keeper(const Launch& launch, const Inherited& inherited, const StateFile& state, int from_outer)
       : launch_(launch),
         state_(state),
+        unit_(inherited.unit),
         from_outer_(from_outer),
         tree_(launch, inherited),
         lease_(launch.watchdog_delay()),
         registry_(launch),
         renewer_(launch, registry_, lease_) {
-    retitle_keeper();
+    retitle_helper_process("keeper");
     renewal_ = std::jthread([this](const std::stop_token& stop) { renewer_.run(stop); });
   }
 
   [[noreturn]] void run() {
     while (tree_.reap()) wait(step());
     lease_.set_watchdog(false);
+    unit_.notifications().relay_in_keeper(tree_.command());
     const auto acquire = [this] {
       renewal_.request_stop();
       renewal_.join();
       return renewer_.registered();
     };
-    record_and_exit(launch_, registry_, state_,
-                    {tree_.status().value_or(SIGKILL), shutdown_.requested(), acquire,
+    record_and_exit(launch_, registry_, state_, unit_,
+                    {tree_.status().value_or(SIGKILL), acquire,
                      [this] { return take_stop_signal(); }, shutdown_.is_for_job()});
   }
 
@@ -194,9 +185,11 @@ class Keeper {
     pollfd events[] = {{from_outer_, POLLIN, 0},
                        {signals_.number(), POLLIN, 0},
                        {lease_.changes(), POLLIN, 0},
-                       {timer_.number(), POLLIN, 0}};
+                       {timer_.number(), POLLIN, 0},
+                       {unit_.notifications().from_worker(), POLLIN, 0}};
     poll(events, std::size(events), -1);
     if (events[0].revents != 0) read_from_outer();
+    unit_.notifications().relay_in_keeper(tree_.command());
 
     signalfd_siginfo received{};
     while (read(signals_.number(), &received, sizeof received) > 0) {
@@ -211,6 +204,9 @@ class Keeper {
     if (read(from_outer_, &signal, 1) != 1) {
       from_outer_ = -1;
       return kill("the outer process of ql3 run has died");
+    }
+    if ((signal & group_signal_flag) != 0) {
+      return relay_.receive_in_group(signal & ~group_signal_flag, BootClock::now());
     }
     note_signal(signal);
     if (!is_job_control(signal)) {
@@ -236,8 +232,9 @@ class Keeper {
 
   void relay_due_signals() {
     while (const auto due = relay_.take(BootClock::now())) {
-      if (!due->reached_every_process) tree_.forward(due->signal);
-      if (Shutdown::is_stop_signal(due->signal)) shutdown_.delivered(due->reached_every_process);
+      if (due->addressee == Addressee::wrapper) tree_.forward(due->signal);
+      if (due->addressee == Addressee::group) tree_.forward_to_group(due->signal);
+      if (Shutdown::is_stop_signal(due->signal)) shutdown_.delivered(due->addressee);
     }
   }
 
@@ -254,6 +251,7 @@ class Keeper {
 
   const Launch& launch_;
   const StateFile& state_;
+  const ServiceUnit& unit_;
   int from_outer_;
   WorkerTree tree_;
   Lease lease_;

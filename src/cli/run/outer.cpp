@@ -14,6 +14,7 @@
 #include "cli/log.hpp"
 #include "cli/run/descendants.hpp"
 #include "cli/run/exit_record.hpp"
+#include "cli/run/group_sentinel.hpp"
 #include "cli/run/inherited.hpp"
 #include "cli/run/keeper.hpp"
 #include "cli/run/registry.hpp"
@@ -42,11 +43,15 @@ void stop_like_worker(int signal) {
 }
 
 // Returns the keeper's wait status.
-int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals) {
+int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals,
+                            const NotifyRelay& notifications) {
+  const GroupSentinel sentinel(pipe);
   for (;;) {
     siginfo_t info{};
     const int signal = sigwaitinfo(&signals, &info);
-    if (signal == SIGCHLD) {
+    if (signal == SIGIO && info.si_code == SI_KERNEL) {
+      notifications.relay_in_outer();
+    } else if (signal == SIGCHLD) {
       int status = 0;
       for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
         if (child == keeper) return status;
@@ -93,6 +98,7 @@ bool take_own_stop_signal() {
 [[noreturn]] void start_without_keeper(const Launch& launch, const Inherited& inherited,
                                        const StateFile& state, std::string_view failure) {
   state.remove();
+  inherited.unit.notifications().remove_socket();
   prctl(PR_SET_CHILD_SUBREAPER, 0);
   std::signal(SIGCHLD, inherited.child_handler);
   sigprocmask(SIG_SETMASK, &inherited.signal_mask, nullptr);
@@ -137,10 +143,11 @@ int run_outer(const Launch& launch) {
     start_without_keeper(launch, inherited, state, error.what());
   }
 
-  const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all);
+  const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all,
+                                             inherited.unit.notifications());
   if (WIFEXITED(status)) {
     take_back_terminal();
-    return WEXITSTATUS(status);
+    inherited.unit.exit_outer(WEXITSTATUS(status));
   }
   kill_and_reap_orphans();
   take_back_terminal();
@@ -152,8 +159,8 @@ int run_outer(const Launch& launch) {
       WTERMSIG(status) == SIGKILL ? " (it was killed, or paused for longer than the lease)" : "");
   unsetenv("PGAPPNAME");
   Registry registry(launch);
-  record_and_exit(launch, registry, state,
-                  {SIGKILL, false, [] { return true; }, take_own_stop_signal});
+  record_and_exit(launch, registry, state, inherited.unit,
+                  {SIGKILL, [] { return true; }, take_own_stop_signal});
 }
 
 }  // namespace ql3::cli::wrapper

@@ -28,12 +28,14 @@ void Shutdown::stop_for_job(Milliseconds grace) {
   signal_ = SIGTERM;
   heeding_ = descendants_heeding(SIGTERM);
   tree_.forward(SIGTERM);
-  delivered(false);
+  delivered(Addressee::wrapper);
 }
 
-void Shutdown::delivered(bool by_sender) {
+void Shutdown::delivered(Addressee addressee) {
+  const bool by_sender = addressee == Addressee::every_process;
+  const Reach forwarded = addressee == Addressee::group ? Reach::group : Reach::command;
   if (by_sender) heeding_.reset();
-  reach_ = by_sender || tree_.status() ? Reach::every_process : std::max(reach_, Reach::command);
+  reach_ = by_sender || tree_.status() ? Reach::every_process : std::max(reach_, forwarded);
 }
 
 Shutdown::Step Shutdown::step() {
@@ -77,6 +79,9 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
   // signal too, and the time to finish its jobs.
   if (reach_ == Reach::command) {
     tree_.forward(signal_);
+    reach_ = Reach::every_process;
+  } else if (reach_ == Reach::group) {
+    tree_.forward_outside_group(signal_);
     reach_ = Reach::every_process;
   }
   // A program that an entrypoint started with "&" must not keep a dead worker's lease alive.

@@ -25,7 +25,7 @@ class Shutdown {
   bool is_for_job() const { return grace_end_.has_value(); }
   bool requested() const { return signal_ != 0; }
   // The stop signal was forwarded, unless its sender had already signalled every process.
-  void delivered(bool by_sender);
+  void delivered(Addressee addressee);
 
   struct Step {
     std::string reason_to_kill;       // empty: the tree may live on
@@ -34,7 +34,7 @@ class Shutdown {
   Step step();
 
  private:
-  enum class Reach { nobody, command, every_process };
+  enum class Reach { nobody, command, group, every_process };
 
   Step step_with_leftovers(Clock::Time now, int command_status);
   bool only_deaf_processes_remain() const;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/run/descendants.hpp"
+#include "cli/run/processes.hpp"
 #include "cli/run/survivors.hpp"
 #include "cli/run/system.hpp"
 
@@ -29,6 +30,7 @@ namespace {
   if (read(gate.read_end.number(), &go, 1) != 1) _exit(EXIT_FAILURE);
 
   for (const auto& [name, value] : launch.environment) setenv(name.c_str(), value.c_str(), 1);
+  inherited.unit.hand_over_environment();
   if (!launch.state_directory.empty()) mark_descendants(launch.self.tag);
   execute_command(launch.command);
 }
@@ -83,6 +85,19 @@ void WorkerTree::forward(int signal) const {
     signal_group(signal);
   } else {
     signal_child(command_, signal);
+  }
+}
+
+void WorkerTree::forward_to_group(int signal) const {
+  // The command has not been reaped, so the group's number is still its own.
+  if (status_ || getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
+}
+
+void WorkerTree::forward_outside_group(int signal) const {
+  // In the /proc of an outer PID namespace, the numbers mean other processes.
+  if (own_proc_entry() != std::to_string(getpid())) return;
+  for (const ProcessEntry& entry : descendant_proc_entries()) {
+    if (getpgid(std::stoi(entry.name)) != command_) signal_proc_entry(entry.name, signal);
   }
 }
 

@@ -20,6 +20,8 @@ class WorkerTree {
   void start();
   bool started() const { return !gate_.write_end.open(); }
 
+  pid_t command() const { return command_; }
+
   // Collects the state changes of children without waiting. False once no process is left.
   bool reap();
   // The command's wait status, once it has ended.
@@ -27,6 +29,9 @@ class WorkerTree {
 
   // Signals the command, or what remains of the tree if the command has ended.
   void forward(int signal) const;
+  // The same for the command's process group, and for the descendants that have left it.
+  void forward_to_group(int signal) const;
+  void forward_outside_group(int signal) const;
   // False if a process could not be stopped.
   bool freeze() const;
   void resume() const;

@@ -40,6 +40,13 @@ def stat(pid):
         return "Z", 0
 
 
+def is_sentinel(pid):
+    try:
+        return Path(f"/proc/{pid}/comm").read_bytes() == b"sentinel\n"
+    except OSError:
+        return False
+
+
 def dead(pids):
     return all(stat(pid)[0] == "Z" for pid in pids)
 
@@ -81,12 +88,15 @@ class Logged(subprocess.Popen):
             raise TimeoutError(f"{error} in:\n{self.output()}") from None
 
     def tree(self):
-        """This process and its descendants, parents first: outer process, keeper, worker."""
+        """This process and its descendants, parents first: outer process, keeper, worker.
+
+        The wrapper's sentinel for group signals is left out. It has no children, and ends with the outer process.
+        """
         parents = {int(name): stat(name)[1] for name in os.listdir("/proc") if name.isdigit()}
         found, generation = [], [self.pid]
         while generation:
             found += generation
-            generation = [pid for pid, parent in parents.items() if parent in generation]
+            generation = [pid for pid, parent in parents.items() if parent in generation and not is_sentinel(pid)]
         return found
 
     def end(self):
