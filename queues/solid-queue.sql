@@ -86,6 +86,12 @@ SELECT c.job_id::bigint,
   LEFT JOIN @schema@.solid_queue_processes AS p ON p.id = c.process_id
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
 
+-- Define: start_recording
+@taken_trigger@
+INSERT INTO @home@.@records@ (claim_id, listed_at, claimed_at)
+SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timestamp() AS clock (now)
+    ON CONFLICT DO NOTHING;
+
 -- Section: install
 -- Include: relocate
 
@@ -107,9 +113,6 @@ UPDATE @home@.@records@ AS a SET claimed_at = date_part('epoch', c.created_at)
  WHERE c.id = a.claim_id AND a.claimed_at IS NULL
    AND current_setting('ql3_preset.trigger_state') IN ('O', 'A');
 DELETE FROM @home@.@records@ AS a WHERE NOT EXISTS (SELECT FROM @table@ AS c WHERE @is_current@);
-INSERT INTO @home@.@records@ (claim_id, listed_at, claimed_at)
-SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timestamp() AS clock (now)
-    ON CONFLICT DO NOTHING;
 
 -- Include: record
 

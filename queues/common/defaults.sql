@@ -5,6 +5,23 @@ UPDATE
 
 -- Define: when
 
+-- What runs under the job table's lock. No trigger names a column, because PostgreSQL would refuse
+-- to drop or retype it.
+-- Define: triggers
+DROP TRIGGER IF EXISTS ql3_taken ON @table@;
+DROP TRIGGER IF EXISTS ql3_truncated ON @table@;
+CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
+  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();
+@start_recording@
+
+-- Define: start_recording
+@taken_trigger@
+
+-- Define: taken_trigger
+CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
+  FOR EACH ROW @when@
+  EXECUTE FUNCTION @home@.@prefix@_taken();
+
 -- Declarations of the trigger, and statements that run before "record" and write nothing.
 -- Define: variables
 

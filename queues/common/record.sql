@@ -111,12 +111,6 @@ BEGIN
   RETURN NULL;
 END $$;
 
--- The trigger names no column, because PostgreSQL would refuse to drop or retype it.
-DROP TRIGGER IF EXISTS ql3_taken ON @table@;
-CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
-  FOR EACH ROW @when@
-  EXECUTE FUNCTION @home@.@prefix@_taken();
-
 -- TRUNCATE ... RESTART IDENTITY reuses job IDs, and a new job must not inherit any record.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_truncated() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER
@@ -129,7 +123,3 @@ EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
   RETURN NULL;
 END $$;
-
-DROP TRIGGER IF EXISTS ql3_truncated ON @table@;
-CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
-  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();

@@ -129,9 +129,11 @@ CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
       ->type_name("NAME");
 }
 
-CLI::Option* add_lock_wait(CLI::App& app, Milliseconds& into) {
-  return add_duration(app, "--lock-wait", into, std::chrono::seconds(1), std::chrono::hours(24),
-                      "how long to retry while the queue's table is locked (default 10min)");
+void add_lock_limits(CLI::App& app, presets::LockLimits& into) {
+  add_duration(app, "--lock-wait", into.wait, std::chrono::seconds(1), std::chrono::hours(24),
+               "how long to retry while the queue's table is locked (default 10min)");
+  add_duration(app, "--lock-limit", into.hold, Milliseconds(300), std::chrono::minutes(5),
+               "how long one try may block writes to that table (default 800ms)");
 }
 
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
@@ -166,7 +168,7 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
                "create tables although a publication includes them");
   app.add_flag("--install-only", into.install_only,
                "create the preset's objects but register no source; needs no extension");
-  add_lock_wait(app, into.lock_wait);
+  add_lock_limits(app, into.locks);
 }
 
 void add_relation_options(CLI::App& app, AttachOptions& into) {
@@ -239,7 +241,7 @@ const Command detach_command(
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();
       add_queue_schema(app, options->request.schema);
-      add_lock_wait(app, options->request.lock_wait);
+      add_lock_limits(app, options->request.locks);
       app.footer("Example:\n  ql3 detach river");
       add_dry_run(app, options->request.dry_run);
       app.add_flag("--yes")->description("do not ask for confirmation; a script is never asked");

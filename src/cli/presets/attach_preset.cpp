@@ -12,6 +12,7 @@
 #include "cli/presets/table/request.hpp"
 #include "cli/presets/table/trial.hpp"
 #include "client/store_error.hpp"
+#include "core/limits.hpp"
 
 namespace ql3::cli::presets {
 
@@ -38,8 +39,9 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   }
 }
 
-void check_other_queues(Connection& connection, const AttachRequest& request, const Queue& queue) {
-  for (const Queue& other : detect_queues(connection)) {
+void check_other_queues(const std::vector<Queue>& all, const AttachRequest& request,
+                        const Queue& queue) {
+  for (const Queue& other : all) {
     const bool same_preset = other.preset.name == queue.preset.name;
     const bool same_schema = other.schema == queue.schema;
     if (same_preset && same_schema) continue;
@@ -91,7 +93,12 @@ Queue configure_queue(Connection& connection, const AttachRequest& request, Queu
                     queue.installed_revision, queue.preset.name, queue.preset.revision));
   }
   apply_request(request, queue);
-  if (!queue.preset.declared) check_other_queues(connection, request, queue);
+  const std::vector<Queue> all = detect_queues(connection);
+  if (!queue.preset.declared) check_other_queues(all, request, queue);
+  if (queue.installed_revision == 0) {
+    const auto is_attached = [](const Queue& each) { return each.installed_revision != 0; };
+    require_room_for(static_cast<std::size_t>(std::ranges::count_if(all, is_attached)) + 1);
+  }
   const std::string reason = request.objects.empty() ? choose_home(connection, queue) : "";
   if (!reason.empty()) {
     log::warn("ql3's tables will be in schema \"{}\", because {}; --objects own-schema moves them",
@@ -100,7 +107,8 @@ Queue configure_queue(Connection& connection, const AttachRequest& request, Queu
   return queue;
 }
 
-void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as) {
+void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as,
+                         Milliseconds lock_limit) {
   const bool checks_publications = queue.owner.empty() || adds_tables(connection, queue);
   fmt::print("-- ql3 preset for {}, revision {}\n--\n{}{}\n", queue.preset.releases,
              queue.preset.revision, render(queue, queue.preset.notes),
@@ -111,7 +119,7 @@ void print_attach_script(Connection& connection, const Queue& queue, RunAs run_a
   for (const std::string& statement : index_statements(connection, queue)) {
     fmt::print("{}\n\n", statement);
   }
-  fmt::print("{}", install_script(queue, run_as));
+  fmt::print("{}", install_script(queue, run_as, lock_limit));
   if (!queue.preset.finish.empty()) fmt::print("\n{}", finish_script(queue, run_as));
   if (run_as == RunAs::extension) fmt::print("\n{}", register_statement(queue));
 }
@@ -176,6 +184,14 @@ std::string try_table(const DatabaseOptions& database, const Queue& queue, RunAs
 
 }  // namespace
 
+void require_room_for(std::size_t queues) {
+  if (queues <= static_cast<std::size_t>(sources_max)) return;
+  throw std::invalid_argument(
+      fmt::format("ql3 supports {} queues in a database, and this would make {}; nothing was "
+                  "installed. Detach a queue, or select some with ql3 watch --kind",
+                  sources_max, queues));
+}
+
 bool changes_settings(const AttachRequest& request, const Queue& installed) {
   const Settings& settings = installed.settings;
   if (settings.table &&
@@ -212,7 +228,7 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   const std::string notes = is_table ? table_summary + application_notes(queue) : "";
   if (summary != nullptr) return summary->add_queue(queue, notes);
   if (consent.dry_run) {
-    print_attach_script(connection, queue, run_as);
+    print_attach_script(connection, queue, run_as, request.locks.hold);
     fmt::print(stderr, "{}", table_summary);
     return;
   }
@@ -223,13 +239,13 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   }
   if (!agreed(consent, "make these changes")) return;
 
-  install(connection_to(database), queue, run_as, request.lock_wait);
+  install(connection_to(database), queue, run_as, request.locks);
   try {
     if (!install_only) connection.run(register_statement(queue), act_limit);
   } catch (const StoreError& error) {
     // The kind is another source's, or is not granted. New objects must not keep claiming it.
     if (queue.installed_revision == 0 && !error.retryable()) {
-      uninstall(connection, queue, request.lock_wait);
+      uninstall(connection, queue, request.locks);
     }
     throw;
   }

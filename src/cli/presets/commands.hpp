@@ -40,19 +40,22 @@ struct AttachRequest {
   std::string objects;  // own-schema or queue-schema
   bool allow_published = false;
   bool install_only = false;
-  Milliseconds lock_wait = default_lock_wait;
+  LockLimits locks;
 };
 
 struct DetachRequest {
   std::string kind;
   std::string schema;
   bool dry_run = false;
-  Milliseconds lock_wait = default_lock_wait;
+  LockLimits locks;
 };
 
 // With `summary`, it only adds the queue to that.
 void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
                    const Consent& consent, InstallSummary* summary = nullptr);
+
+// Throws std::invalid_argument if a database cannot have this many attached queues.
+void require_room_for(std::size_t queues);
 
 // Whether `request` would change a setting of the installed queue.
 bool changes_settings(const AttachRequest& request, const Queue& installed);

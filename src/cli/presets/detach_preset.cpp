@@ -73,9 +73,9 @@ bool detach_preset(const DatabaseOptions& database, const DetachRequest& request
         fmt::format("schema \"{}\" has no preset of kind {}", request.schema, kind));
   }
   if (request.dry_run) {
-    fmt::print("{}", remove_script(*queue));
+    fmt::print("{}", remove_script(*queue, request.locks.hold));
   } else {
-    uninstall(connection, *queue, request.lock_wait,
+    uninstall(connection, *queue, request.locks,
               has_extension(connection) ? unregister_statement(*queue) : "");
   }
   return true;

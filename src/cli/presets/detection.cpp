@@ -23,12 +23,14 @@ SELECT n.nspname, pg_catalog.pg_get_userbyid(t.relowner),
        $2::text[] OPERATOR(pg_catalog.<@) ARRAY(
          SELECT (c.relname::text || '.' || a.attname::text) COLLATE "default"
            FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid
-          WHERE c.relnamespace = n.oid AND c.relkind IN ('r', 'p')),
-       EXISTS (SELECT FROM pg_catalog.pg_index AS i
-                 JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
-                WHERE pg_catalog.starts_with(c.relname::text, nullif($3::text, ''))
-                  AND t.oid IN (i.indrelid,
-                                pg_catalog.pg_partition_root(i.indrelid::regclass)::oid)),
+          WHERE c.relnamespace = n.oid AND c.relkind IN ('r', 'p')
+            AND c.relname = ANY (ARRAY(SELECT pg_catalog.split_part(wanted, '.', 1)::name
+                                         FROM pg_catalog.unnest($2::text[]) AS wanted))),
+       t.oid = ANY (ARRAY(
+         SELECT pg_catalog.unnest(ARRAY[i.indrelid,
+                                        pg_catalog.pg_partition_root(i.indrelid::regclass)::oid])
+           FROM pg_catalog.pg_index AS i JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
+          WHERE pg_catalog.starts_with(c.relname::text, nullif($3::text, '')))) IS TRUE,
        home.nspname, pg_catalog.pg_get_userbyid(f.proowner), t.oid
   FROM pg_catalog.pg_class AS t
   JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace

@@ -1,5 +1,6 @@
 #include "cli/presets/install.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <stdexcept>
 #include <string>
@@ -8,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "cli/log.hpp"
+#include "cli/presets/damage.hpp"
 #include "cli/presets/indexes.hpp"
 #include "cli/presets/placement.hpp"
 #include "client/store_error.hpp"
@@ -20,9 +22,14 @@ constexpr auto install_step_limit = std::chrono::seconds(60);
 // The application catches up between two tries.
 constexpr auto install_retry_pause = std::chrono::seconds(1);
 
-void retry_while_locked(const Queue& queue, Milliseconds lock_wait,
+// Each try blocks the application, and a slow server is unlikely to recover soon.
+constexpr Milliseconds slow_server_wait = std::chrono::seconds(60);
+
+void retry_while_locked(const Queue& queue, const LockLimits& limits,
                         const std::function<void()>& step) {
-  const auto deadline = std::chrono::steady_clock::now() + lock_wait;
+  const auto started = std::chrono::steady_clock::now();
+  Milliseconds slow_pause = install_retry_pause;
+  Milliseconds slow_pauses{0};
   const std::string table = render(queue, "@table@");
   for (int tries = 0;; ++tries) {
     try {
@@ -39,7 +46,26 @@ void retry_while_locked(const Queue& queue, Milliseconds lock_wait,
           code != StoreCode::conflict) {
         throw;
       }
-      if (std::chrono::steady_clock::now() >= deadline) {
+      const bool is_late = std::chrono::steady_clock::now() >= started + limits.wait;
+      // A lock wait has a shorter limit than the statement, and another error code.
+      if (code == StoreCode::cancelled) {
+        if (is_late || slow_pauses + slow_pause > slow_server_wait) {
+          throw StoreError(
+              error.sqlstate(),
+              {fmt::format("the server is too slow to change {} within {}", table,
+                           to_text(limits.hold)),
+               error.server().message,
+               "Repeat the command when the server is less loaded. Or pass --lock-limit to ql3 "
+               "attach or ql3 detach, which then blocks the table's writers for longer."});
+        }
+        log::info("the server was too slow to change {} within {}; retrying", table,
+                  to_text(limits.hold));
+        std::this_thread::sleep_for(slow_pause);
+        slow_pauses += slow_pause;
+        slow_pause = std::min<Milliseconds>(2 * slow_pause, std::chrono::seconds(8));
+        continue;
+      }
+      if (is_late) {
         throw StoreError(
             error.sqlstate(),
             {fmt::format("could not change {} without blocking the application", table),
@@ -50,6 +76,29 @@ void retry_while_locked(const Queue& queue, Milliseconds lock_wait,
       if (tries % 10 == 0) log::info("{} is busy ({}); retrying", table, error.server().message);
     }
     std::this_thread::sleep_for(install_retry_pause);
+  }
+}
+
+bool is_current(Connection& connection, const Queue& queue) {
+  if (queue.installed_revision != queue.preset.revision) return false;
+  const Result found = connection.query_script(is_current_script(queue), install_step_limit);
+  return found.rows() == 1 && found.boolean(0, 0) && find_damage(connection, queue).empty();
+}
+
+void install_objects(const ConnectionOptions& database, Connection& connection, const Queue& queue,
+                     RunAs run_as, const LockLimits& limits) {
+  try {
+    build_indexes(database, queue);
+  } catch (const StoreError& error) {
+    // Two attaches that start together deadlock. A build that an operator cancelled stays
+    // cancelled.
+    if (error.code() != StoreCode::conflict) throw;
+    build_indexes(database, queue);
+  }
+  for (const std::string& script :
+       {install_script(queue, run_as, limits.hold), seal_script(queue, run_as)}) {
+    retry_while_locked(queue, limits,
+                       [&] { connection.run(script, install_step_limit + limits.hold); });
   }
 }
 
@@ -69,30 +118,22 @@ void require_owner_login(Connection& connection, const Queue& queue) {
 }
 
 void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
-             Milliseconds lock_wait) {
+             const LockLimits& limits) {
   Connection connection(database);
   if (run_as == RunAs::session) require_owner_login(connection, queue);
   const std::string check = check_script(queue, run_as, adds_tables(connection, queue));
-  retry_while_locked(queue, lock_wait, [&] { connection.run(check, install_step_limit); });
-  try {
-    build_indexes(database, queue);
-  } catch (const StoreError& error) {
-    // Two attaches that start together deadlock. A build that an operator cancelled stays
-    // cancelled.
-    if (error.code() != StoreCode::conflict) throw;
-    build_indexes(database, queue);
-  }
-  retry_while_locked(queue, lock_wait,
-                     [&] { connection.run(install_script(queue, run_as), install_step_limit); });
+  retry_while_locked(queue, limits, [&] { connection.run(check, install_step_limit); });
+  if (!is_current(connection, queue)) install_objects(database, connection, queue, run_as, limits);
   if (queue.preset.finish.empty()) return;
-  retry_while_locked(queue, lock_wait,
+  retry_while_locked(queue, limits,
                      [&] { connection.run(finish_script(queue, run_as), std::chrono::hours(1)); });
 }
 
-void uninstall(Connection& connection, const Queue& queue, Milliseconds lock_wait,
+void uninstall(Connection& connection, const Queue& queue, const LockLimits& limits,
                std::string_view first) {
-  retry_while_locked(queue, lock_wait,
-                     [&] { connection.run(remove_script(queue, first), install_step_limit); });
+  retry_while_locked(queue, limits, [&] {
+    connection.run(remove_script(queue, limits.hold, first), install_step_limit + limits.hold);
+  });
   drop_partition_indexes(connection, queue);
 }
 

@@ -12,18 +12,21 @@
 
 namespace ql3::cli::presets {
 
-inline constexpr Milliseconds default_lock_wait = std::chrono::minutes(10);
+struct LockLimits {
+  Milliseconds wait = std::chrono::minutes(10);  // of all tries together
+  Milliseconds hold{800};                        // for which one try may block the table's writers
+};
 
 // For RunAs::session. Throws std::invalid_argument, which names the role.
 void require_owner_login(Connection& connection, const Queue& queue);
 
-// Checks the queue's release, builds the index, and creates or upgrades the other objects. Retries
-// for `lock_wait` while the table is locked. Can be rerun after any interruption.
+// Checks the queue's release, builds the index, and creates or upgrades the other objects, unless
+// they are current. Retries while the table is locked. Can be rerun after any interruption.
 void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
-             Milliseconds lock_wait);
+             const LockLimits& limits);
 
 // Removes every revision's objects. `first` is as in remove_script().
-void uninstall(Connection& connection, const Queue& queue, Milliseconds lock_wait,
+void uninstall(Connection& connection, const Queue& queue, const LockLimits& limits,
                std::string_view first = {});
 
 }  // namespace ql3::cli::presets

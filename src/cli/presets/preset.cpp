@@ -160,10 +160,19 @@ void expand_templates(std::map<std::string, std::string> sections, Preset& prese
   preset.notes += sections["notes"];
   preset.check = sections["check"] + common_template("check");
   preset.install = expand_definitions(sections["install"], sections);
+  preset.triggers = expand_definitions("@triggers@\n", sections);
   preset.finish = expand_definitions(sections["finish"], sections);
   preset.remove = common_template("remove");
   preset.damage = expand_definitions(common_template("damage"), sections);
-  preset.objects = objects_in_home(preset);
+}
+
+Preset load_table_template() {
+  Preset preset;
+  auto sections = split_sections(common_template("table"));
+  preset.revision = std::stoi(header_text(sections[""], "Revision"));
+  preset.default_max_deaths = std::stoi(header_text(sections[""], "Max-deaths"));
+  expand_templates(std::move(sections), preset);
+  return preset;
 }
 
 }  // namespace
@@ -217,30 +226,31 @@ Preset load_preset(const std::string& name) {
   }
   parse_preset_header(sections[""], preset);
   expand_templates(std::move(sections), preset);
+  preset.objects = objects_in_home(preset);
   return preset;
 }
 
 Preset preset_for_table(const std::string& name, const std::string& kind,
                         const std::string& table) {
-  Preset preset;
+  // A database can have hundreds of attached tables.
+  static const Preset table_template = load_table_template();
+  Preset preset = table_template;
   // A later release may have attached the table by a declaration that this one lacks.
-  if (input::match_name(name, preset_names())) preset = load_preset(name);
-  if (!preset.declared) {
-    preset = {};
-    preset.name = custom_table_preset;
-    preset.releases = "a job table";
-    preset.declared.emplace();
-  }
-  auto sections = split_sections(common_template("table"));
-  preset.revision = std::stoi(header_text(sections[""], "Revision"));
-  if (!preset.default_max_deaths) {
-    preset.default_max_deaths = std::stoi(header_text(sections[""], "Max-deaths"));
+  const Preset named = input::match_name(name, preset_names()) ? load_preset(name) : Preset();
+  preset.declared = named.declared.value_or(TableOptions());
+  preset.name = custom_table_preset;
+  preset.releases = "a job table";
+  if (named.declared) {
+    preset.name = named.name;
+    preset.releases = named.releases;
+    preset.default_schema = named.default_schema;
+    preset.notes = named.notes + preset.notes;
+    if (named.default_max_deaths) preset.default_max_deaths = named.default_max_deaths;
   }
   preset.kind = kind;
   preset.table = table;
   preset.records = preset.prefix() + "_attempts";
-  preset.columns.clear();  // The options say which columns are needed.
-  expand_templates(std::move(sections), preset);
+  preset.objects = objects_in_home(preset);
   return preset;
 }
 

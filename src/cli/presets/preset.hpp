@@ -37,7 +37,8 @@ struct Preset {
   std::string notes;
   std::string check;
   std::string install;
-  std::string finish;  // runs after `install`, once the table's lock is released
+  std::string triggers;  // runs after `install`, and needs the table's lock
+  std::string finish;    // runs once that lock is released
   std::string remove;
   std::string damage;  // a PL/pgSQL block
 

@@ -30,7 +30,44 @@ LOCK TABLE @table@ IN SHARE UPDATE EXCLUSIVE MODE;
 constexpr std::string_view short_timeouts = R"(
 -- The next statement blocks writes, so it gives up quickly. Repeat the transaction if it does.
 SET LOCAL lock_timeout = '200ms';
-SET LOCAL statement_timeout = '800ms';
+SET LOCAL statement_timeout = '{}ms';
+)";
+
+// Replacing ql3's objects would hold up the triggers that use them, and lose their records.
+constexpr std::string_view limit_if_in_use = R"(
+-- Writes are blocked for at most {0} ms. A first attach blocks them only to create the triggers.
+-- Repeat the transaction if it times out.
+SET LOCAL lock_timeout = '200ms';
+DO $$ BEGIN
+  PERFORM set_config('ql3_preset.locked_at', '', true);
+  IF EXISTS (SELECT FROM pg_trigger
+              WHERE tgrelid = '@table@'::regclass AND starts_with(tgname, 'ql3_'))
+     OR EXISTS (SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
+                 WHERE relname = '@prefix@_incarnations' AND nspname = ANY (@places@))
+     OR @installed_revision@ > 0 THEN
+    PERFORM set_config('statement_timeout', '{0}', true),
+            set_config('ql3_preset.locked_at', extract(epoch FROM clock_timestamp())::text, true);
+  END IF;
+END $$;
+)";
+
+constexpr std::string_view lock_if_in_use = R"(DO $$ BEGIN
+  IF current_setting('ql3_preset.locked_at') <> '' THEN
+    LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+END $$;
+
+)";
+
+constexpr std::string_view remaining_limit = R"(
+DO $$
+DECLARE
+  used constant float8 := extract(epoch FROM clock_timestamp())
+                          - nullif(current_setting('ql3_preset.locked_at'), '')::float8;
+BEGIN
+  PERFORM set_config('statement_timeout',
+                     greatest(1, {} - coalesce(used, 0) * 1000)::integer::text, true);
+END $$;
 )";
 
 constexpr std::string_view set_owner_role = R"(DO $$ BEGIN
@@ -149,6 +186,14 @@ std::string as_table_owner(RunAs run_as, std::string_view body) {
   return fmt::format("SELECT ql3.ql3_run_as_owner('@table@', $preset$\n{}$preset$);\n", body);
 }
 
+std::string fingerprint_query(const Queue& queue) {
+  std::string query = common_template("fingerprint");
+  const std::size_t templates = std::hash<std::string>()(
+      queue.preset.install + queue.preset.triggers + common_template("prepare"));
+  replace_in_template(query, "@templates@", std::to_string(templates));
+  return query;
+}
+
 }  // namespace
 
 std::string render(const Queue& queue, std::string_view text) {
@@ -194,19 +239,39 @@ std::string damage_script(const Queue& queue) {
                                    script_start, queue.preset.damage));
 }
 
-std::string install_script(const Queue& queue, RunAs run_as) {
+std::string install_script(const Queue& queue, RunAs run_as, Milliseconds lock_limit) {
   const Preset& preset = queue.preset;
-  std::string body = "LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;\n\n" + preset.install;
+  std::string locked = "LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;\n" + preset.triggers;
   if (!preset.index_name.empty()) {
-    body += fmt::format(
+    locked += fmt::format(
         "\n-- Finds the index that was built concurrently, or adopts those of the partitions.\n"
         "CREATE INDEX IF NOT EXISTS {} ON @table@\n  {};\n",
         preset.index_name, preset.index_definition);
   }
-  return render(queue,
-                fmt::format("{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock, short_timeouts,
-                            common_template("prepare"), as_table_owner(run_as, body),
-                            queue.settings.own_schema ? "" : common_template("drop-schema")));
+  return render(
+      queue,
+      fmt::format("{}{}{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock,
+                  fmt::format(limit_if_in_use, lock_limit.count()), common_template("prepare"),
+                  as_table_owner(run_as, std::string(lock_if_in_use) + preset.install),
+                  fmt::format(remaining_limit, lock_limit.count()), as_table_owner(run_as, locked),
+                  queue.settings.own_schema ? "" : common_template("drop-schema")));
+}
+
+std::string is_current_script(const Queue& queue) {
+  return render(queue, fmt::format("SET LOCAL search_path = pg_catalog, pg_temp;\n"
+                                   "SELECT (state.now = obj_description(state.keeper, 'pg_proc'))"
+                                   " IS TRUE FROM (\n{}) AS state",
+                                   fingerprint_query(queue)));
+}
+
+std::string seal_script(const Queue& queue, RunAs run_as) {
+  const std::string body = fmt::format(
+      "DO $$ DECLARE state record; BEGIN\n  FOR state IN\n{}  LOOP\n"
+      "    EXECUTE format('COMMENT ON FUNCTION %s IS %L', state.keeper::regprocedure, state.now);\n"
+      "  END LOOP;\nEND $$;\n",
+      fingerprint_query(queue));
+  return render(queue, fmt::format("{}{}{}COMMIT;\n", script_start, maintenance_lock,
+                                   as_table_owner(run_as, body)));
 }
 
 std::string finish_script(const Queue& queue, RunAs run_as) {
@@ -221,13 +286,14 @@ std::string trial_script(const Queue& queue, RunAs run_as, std::string_view body
                                    script_start, as_table_owner(run_as, body)));
 }
 
-std::string remove_script(Queue queue, std::string_view first) {
+std::string remove_script(Queue queue, Milliseconds lock_limit, std::string_view first) {
   // Dropping runs no code of the objects' owner, so it needs neither trust nor a change of role.
   queue.trusts_installer = true;
   const std::string body = queue.preset.remove + common_template("drop-schema");
   return fmt::format("{}{}{}{}{}COMMIT;\n", script_start,
                      queue.owner.empty() ? "" : render(queue, maintenance_lock), first,
-                     short_timeouts, render(queue, as_one_statement(body)));
+                     fmt::format(short_timeouts, lock_limit.count()),
+                     render(queue, as_one_statement(body)));
 }
 
 }  // namespace ql3::cli::presets

@@ -22,14 +22,18 @@ std::string render(const Queue& queue, std::string_view text);
 std::string application_notes(const Queue& queue);
 
 // Each of these is one transaction. Those that change the queue's table time out rather than block
-// its writers for a second, and can be repeated.
+// its writers for longer than `lock_limit`, and can be repeated.
 std::string check_script(const Queue& queue, RunAs run_as, bool adds_tables);
 std::string damage_script(const Queue& queue);
-std::string install_script(const Queue& queue, RunAs run_as);
+std::string install_script(const Queue& queue, RunAs run_as, Milliseconds lock_limit);
+// The first notes the state of the installed objects. The second returns whether they are still in
+// that state, and install_script() would therefore change nothing.
+std::string seal_script(const Queue& queue, RunAs run_as);
+std::string is_current_script(const Queue& queue);
 std::string finish_script(const Queue& queue, RunAs run_as);
 // Runs the template `body` as the table's owner, and rolls back.
 std::string trial_script(const Queue& queue, RunAs run_as, std::string_view body);
 // `first` is SQL that commits or fails together with the removal.
-std::string remove_script(Queue queue, std::string_view first = {});
+std::string remove_script(Queue queue, Milliseconds lock_limit, std::string_view first = {});
 
 }  // namespace ql3::cli::presets

@@ -9,6 +9,7 @@
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/condition.hpp"
+#include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "client/store_error.hpp"
@@ -130,6 +131,20 @@ std::vector<TableColumn> choose_key(Connection& connection, const TableName& tab
                                            table.name, double_quoted(obstacle)));
 }
 
+void require_columns(std::string_view option, const std::vector<std::string>& wanted,
+                     const std::vector<TableColumn>& columns) {
+  std::vector<std::string> names;
+  names.reserve(columns.size());
+  for (const TableColumn& each : columns) names.push_back(each.name);
+  for (const std::string& name : wanted) {
+    if (std::ranges::find(names, name) != names.end()) continue;
+    const std::string cause = missing_quotes(name, names);
+    throw OptionError(option, cause.empty()
+                                  ? fmt::format("column {} does not exist", double_quoted(name))
+                                  : cause);
+  }
+}
+
 void warn_if_still_running(std::string_view option, const std::string& assignments,
                            const ColumnNames& running) {
   const std::vector<std::string> assigned = assigned_columns(split_sql(option, assignments));
@@ -181,11 +196,7 @@ void describe_table(Connection& connection, const TableName& name, JobTable& tab
   const TableOptions& options = table.options;
   const std::vector<TableColumn> columns = read_table_columns(connection, name);
   qualified_condition(options.running, columns, "");
-  for (const std::string& ignored : ignored_columns(options)) {
-    if (std::ranges::find(columns, ignored, &TableColumn::name) != columns.end()) continue;
-    throw OptionError("--ignore-columns",
-                      fmt::format("column {} does not exist", double_quoted(ignored)));
-  }
+  require_columns("--ignore-columns", ignored_columns(options), columns);
 
   const ColumnNames running = names_in("--running", options.running);
   ColumnNames changing = running;

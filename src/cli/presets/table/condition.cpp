@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
 
 namespace ql3::cli::presets {
@@ -175,7 +176,11 @@ class ConditionParser {
     if (found != columns_.end()) return *found;
     std::vector<std::string> names;
     names.reserve(columns_.size());
-    for (const TableColumn& each : columns_) names.push_back(double_quoted(each.name));
+    for (const TableColumn& each : columns_) names.push_back(each.name);
+    if (const std::string cause = missing_quotes(name.value, names); !cause.empty()) {
+      throw OptionError(running_option, cause);
+    }
+    for (std::string& each : names) each = double_quoted(each);
     throw OptionError(running_option,
                       fmt::format("column {} does not exist. A string needs single quotes. The "
                                   "columns are {}",

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/quoting.hpp"
-#include "cli/presets/table/trial.hpp"
-#include "client/store_error.hpp"
+#include "cli/presets/table/mistakes.hpp"
+#include "cli/presets/table/waiting_rows.hpp"
 
 namespace ql3::cli::presets {
 
@@ -26,7 +26,7 @@ SELECT c.oid, n.nspname, c.relname, pg_get_userbyid(c.relowner),
        CASE WHEN n.nspname = 'public' THEN '' ELSE quote_ident(n.nspname) || '.' END
          || quote_ident(c.relname),
        c.relname ~* 'job|task|queue|outbox|work', a.attname, quote_ident(a.attname),
-       CASE WHEN t.typcategory IN ('S', 'E') AND plain ~ '(status|state|phase)$' THEN 'status'
+       CASE WHEN t.typcategory IN ('S', 'E', 'N') AND plain ~ '(status|state|phase)$' THEN 'status'
             WHEN t.typcategory = 'B' THEN 'flag' WHEN NOT a.attnotnull THEN plain END,
        to_json(ARRAY(
          SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid
@@ -73,9 +73,10 @@ struct Candidate {
 };
 
 struct Guess {
-  std::string running = "CONDITION";
-  std::string requeue = "ASSIGNMENTS";
-  bool is_complete = false;
+  std::string running{edit_marker};
+  std::vector<std::string> assignments;
+  std::vector<std::string> doubts;  // With any, the command is only a template.
+  bool has_labels = false;          // the table has the statuses of a queue
 };
 
 std::vector<Candidate> read_candidates(Connection& connection, std::string_view condition) {
@@ -94,82 +95,84 @@ std::vector<Candidate> read_candidates(Connection& connection, std::string_view 
   return found;
 }
 
-// Empty if the table cannot be read.
-std::vector<std::string> sampled_labels(const ConnectionOptions& database, const TableName& table,
-                                        const StateColumn& column) {
-  Queue queue;
-  queue.schema = table.schema;
-  queue.preset.table = table.name;
-  queue.preset.declared.emplace();
-  const std::string sample = fmt::format(
-      "to_json(ARRAY(SELECT DISTINCT label FROM (SELECT left({}::text, 30) FROM @table@ LIMIT "
-      "10000) AS sample (label) WHERE label IS NOT NULL LIMIT 20))",
-      sql_identifier(column.name));
-  try {
-    Connection connection(database);
-    const bool is_superuser = connection
-                                  .query(
-                                      "SELECT pg_catalog.current_setting('is_superuser')::boolean"
-                                      " AND session_user <> $1::name",
-                                      std::vector<Parameter>{table.owner}, guess_limit)
-                                  .boolean(0, 0);
-    const RunAs run_as = is_superuser ? RunAs::extension : RunAs::session;
-    const auto labels =
-        nlohmann::json::parse(evaluate_as_owner(database, queue, run_as, sample), nullptr, false);
-    if (labels.is_array()) return labels.get<std::vector<std::string>>();
-  } catch (const StoreError&) {
-    return {};
-  }
-  return {};
-}
-
-// The label that is spelled like the earliest of `words`, as a literal.
-std::string label_like(const std::vector<std::string>& labels,
-                       std::initializer_list<std::string_view> words) {
+// The labels that are spelled like one of `words`, in their order.
+std::vector<std::string> labels_like(const std::vector<std::string>& labels,
+                                     std::initializer_list<std::string_view> words) {
+  std::vector<std::string> found;
   for (const std::string_view word : words) {
     for (const std::string& label : labels) {
       std::string plain;
       for (const unsigned char each : label) {
         if (std::isalpha(each) != 0) plain += static_cast<char>(std::tolower(each));
       }
-      if (plain == word) return sql_literal(label);
+      if (plain == word && std::ranges::find(found, label) == found.end()) found.push_back(label);
     }
   }
-  return {};
+  return found;
 }
 
-Guess guess_from_status(const StateColumn& status) {
-  const std::string running =
-      label_like(status.labels, {"running", "processing", "inprogress", "executing", "doing",
-                                 "started", "picked", "working", "claimed", "locked", "taken"});
-  const std::string queued =
-      label_like(status.labels, {"queued", "pending", "ready", "waiting", "available", "todo",
-                                 "enqueued", "new", "created", "scheduled"});
-  return {fmt::format("{} = {}", status.sql, running.empty() ? "'RUNNING_VALUE'" : running),
-          fmt::format("{} = {}", status.sql, queued.empty() ? "'QUEUED_VALUE'" : queued),
-          !running.empty() && !queued.empty()};
+// "column = 'label'" for the first label. Notes a doubt unless there is exactly one.
+std::string status_clause(const StateColumn& status, const std::vector<std::string>& labels,
+                          std::string_view state, Guess& guess) {
+  if (labels.empty()) {
+    guess.doubts.push_back(fmt::format("no known value of {} means {}", status.sql, state));
+    return fmt::format("{} = {}", status.sql, edit_marker);
+  }
+  if (labels.size() > 1) {
+    guess.doubts.push_back(fmt::format("several values of {} may mean {} ({})", status.sql, state,
+                                       fmt::join(labels, ", ")));
+  }
+  return fmt::format("{} = {}", status.sql, sql_literal(labels.front()));
+}
+
+Guess guess_from_status(const ConnectionOptions& database, const TableName& table,
+                        const StateColumn& status) {
+  std::vector<std::string> labels = sampled_labels(database, table, status.name);
+  labels.insert(labels.end(), status.labels.begin(), status.labels.end());
+  const std::vector<std::string> running =
+      labels_like(labels, {"running", "processing", "inprogress", "executing", "doing", "started",
+                           "picked", "working", "claimed", "locked", "taken"});
+  const std::vector<std::string> waiting =
+      labels_like(labels, {"queued", "pending", "ready", "waiting", "available", "todo", "enqueued",
+                           "new", "created", "scheduled"});
+  Guess guess;
+  guess.running = status_clause(status, running, "running", guess);
+  guess.assignments = {status_clause(status, waiting, "waiting", guess)};
+  guess.has_labels = !running.empty() && !waiting.empty();
+  if (!guess.has_labels) return guess;
+  const Restoration found =
+      compare_rows(database, table, {status.name, waiting.front(), running.front()});
+  for (const std::string& column : found.cleared) guess.assignments.push_back(column + " = NULL");
+  guess.doubts.insert(guess.doubts.end(), found.doubts.begin(), found.doubts.end());
+  return guess;
+}
+
+// A finished job may keep its lock, and would then be requeued. So this guess is never complete.
+Guess guess_from_locks(const Candidate& candidate) {
+  Guess guess;
+  guess.doubts = {"no status column shows which rows are waiting, running or finished"};
+  const StateColumn* const end = candidate.with_role({"finishedat", "completedat", "failedat"});
+  if (const StateColumn* const flag = candidate.with_role({"flag"})) {
+    guess.running = flag->sql;
+    guess.assignments = {flag->sql + " = false"};
+  }
+  for (const std::string_view role : {"lockedat", "reservedat", "claimedat", "pickedat", "lockedby",
+                                      "reservedby", "claimedby", "pickedby", "startedat"}) {
+    const StateColumn* const lock = candidate.with_role({role});
+    if (lock == nullptr) continue;
+    if (guess.assignments.empty()) {
+      guess.running =
+          lock->sql + " IS NOT NULL" + (end == nullptr ? "" : " AND " + end->sql + " IS NULL");
+    }
+    guess.assignments.push_back(lock->sql + " = NULL");
+  }
+  return guess;
 }
 
 Guess guess_options(const ConnectionOptions& database, const Candidate& candidate) {
-  const StateColumn* const lock = candidate.with_role(
-      {"lockedat", "reservedat", "claimedat", "pickedat", "lockedby", "claimedby", "startedat"});
-  const StateColumn* const end = candidate.with_role({"finishedat", "completedat", "failedat"});
-  Guess guess;
-  if (const StateColumn* const found = candidate.with_role({"status"})) {
-    StateColumn status = *found;
-    if (!guess_from_status(status).is_complete) {
-      const std::vector<std::string> sampled = sampled_labels(database, candidate.table, status);
-      status.labels.insert(status.labels.end(), sampled.begin(), sampled.end());
-    }
-    guess = guess_from_status(status);
-  } else if (const StateColumn* const flag = candidate.with_role({"flag"})) {
-    guess = {flag->sql, flag->sql + " = false", candidate.has_job_name};
-  } else if (lock != nullptr) {
-    return {lock->sql + " IS NOT NULL" + (end == nullptr ? "" : " AND " + end->sql + " IS NULL"),
-            lock->sql + " = NULL", candidate.has_job_name};
-  }
-  if (lock != nullptr) guess.requeue += fmt::format(", {} = NULL", lock->sql);
-  return guess;
+  const StateColumn* const status = candidate.with_role({"status"});
+  return status == nullptr ? guess_from_locks(candidate)
+                           : guess_from_status(database, candidate.table, *status);
 }
 
 std::string shell_word(const std::string& text) {
@@ -182,9 +185,15 @@ std::string shell_word(const std::string& text) {
   return word + "'";
 }
 
-std::string command_with(std::string_view command, const std::string& table, const Guess& guess) {
-  return fmt::format("ql3 {} --table {} --running {} --requeue {}", command, shell_word(table),
-                     shell_word(guess.running), shell_word(guess.requeue));
+std::string command_with(std::string_view command, const std::string& table, Guess guess) {
+  std::string evidence;
+  if (!guess.doubts.empty()) {
+    guess.assignments.emplace_back(edit_marker);
+    evidence = fmt::format("in {}, {}. Edit this template: ", table, fmt::join(guess.doubts, "; "));
+  }
+  return fmt::format("{}ql3 {} --table {} --running {} --requeue {}", evidence, command,
+                     shell_word(table), shell_word(guess.running),
+                     shell_word(fmt::format("{}", fmt::join(guess.assignments, ", "))));
 }
 
 }  // namespace
@@ -194,7 +203,8 @@ std::string guess_command(const ConnectionOptions& database, const TableName& ta
   Connection connection(database);
   const std::vector<Candidate> found = read_candidates(connection, "c.oid = " + table.oid);
   if (found.empty()) {
-    return command_with(command, double_quoted(table.schema) + "." + double_quoted(table.name), {});
+    return command_with(command, double_quoted(table.schema) + "." + double_quoted(table.name),
+                        guess_from_locks({}));
   }
   return command_with(command, found.front().sql, guess_options(database, found.front()));
 }
@@ -205,7 +215,7 @@ std::vector<std::string> guess_commands(const ConnectionOptions& database,
   std::vector<std::string> commands;
   for (const Candidate& candidate : read_candidates(connection, application_tables)) {
     const Guess guess = guess_options(database, candidate);
-    if (!guess.is_complete && !candidate.has_job_name) continue;
+    if (!guess.has_labels && !candidate.has_job_name) continue;
     commands.push_back(command_with(command, candidate.sql, guess));
     if (commands.size() == guesses_max) break;
   }

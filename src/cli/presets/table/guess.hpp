@@ -1,4 +1,4 @@
-// Suggests the options of --table. A guess often lacks a clause, so it is only ever printed.
+// Suggests the options of --table. A guess is only ever printed.
 #pragma once
 
 #include <string>
@@ -9,7 +9,8 @@
 
 namespace ql3::cli::presets {
 
-// "ql3 COMMAND --table ... --running ... --requeue ...", with blanks for what cannot be guessed.
+// "ql3 COMMAND --table ... --running ... --requeue ...", if the table shows what a waiting row
+// looks like and the command restores all of it. Otherwise the evidence, followed by a template.
 std::string guess_command(const ConnectionOptions& database, const TableName& table,
                           std::string_view command);
 

@@ -1,6 +1,7 @@
 #include "cli/presets/table/installed.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <stdexcept>
 
@@ -32,19 +33,30 @@ SELECT n.nspname, f.proname, pg_get_userbyid(f.proowner), d.description
 // The table in the recorded place, or else the one that has moved with the trigger. Any role can
 // write a comment, and a repair runs the SQL in it as the table's owner. So the table must belong
 // to the comment's author, or have a trigger of that role.
-constexpr const char* vouching_table_query = R"(
-SELECT t.oid, n.nspname, t.relname, pg_catalog.pg_get_userbyid(t.relowner), has.trigger
-  FROM pg_catalog.pg_class AS t JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace,
-       LATERAL (SELECT t.oid IN (
-         SELECT g.tgrelid FROM pg_catalog.pg_trigger AS g
-           JOIN pg_catalog.pg_proc AS f ON f.oid = g.tgfoid
-           JOIN pg_catalog.pg_namespace AS home ON home.oid = f.pronamespace
-          WHERE g.tgname = 'ql3_taken' AND g.tgparentid = 0::oid AND f.proname = $5::name
-            AND home.nspname = $4::name AND pg_catalog.pg_get_userbyid(f.proowner) = $3::name),
-         n.nspname = $1::name AND t.relname = $2::name) AS has (trigger, place)
+constexpr const char* vouching_tables_query = R"(
+WITH triggers AS MATERIALIZED (
+  SELECT g.tgrelid, home.nspname, f.proname, pg_catalog.pg_get_userbyid(f.proowner) AS owner
+    FROM pg_catalog.pg_trigger AS g JOIN pg_catalog.pg_proc AS f ON f.oid = g.tgfoid
+    JOIN pg_catalog.pg_namespace AS home ON home.oid = f.pronamespace
+   WHERE g.tgname = 'ql3_taken' AND g.tgparentid = 0::oid)
+SELECT DISTINCT ON (nth) nth - 1, t.oid, n.nspname, t.relname,
+       pg_catalog.pg_get_userbyid(t.relowner), t.oid = ANY (has.trigger)
+  FROM ROWS FROM (pg_catalog.unnest($1::name[]), pg_catalog.unnest($2::name[]),
+                  pg_catalog.unnest($3::name[]), pg_catalog.unnest($4::name[]),
+                  pg_catalog.unnest($5::name[]))
+       WITH ORDINALITY AS wanted (schema, name, installer, home, function, nth)
+ CROSS JOIN LATERAL (
+         SELECT ARRAY(SELECT tgrelid FROM triggers
+                       WHERE (nspname, proname, owner) = (home, function, installer)),
+                (SELECT oid FROM pg_catalog.pg_class
+                  WHERE relname = name AND relnamespace = (SELECT oid FROM pg_catalog.pg_namespace
+                                                            WHERE nspname = schema))
+         OFFSET 0) AS has (trigger, place)
+  JOIN pg_catalog.pg_class AS t ON t.oid = ANY (pg_catalog.array_append(has.trigger, has.place))
+  JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace
  WHERE t.relkind IN ('r', 'p')
-   AND (has.trigger OR has.place AND pg_catalog.pg_get_userbyid(t.relowner) = $3::name)
- ORDER BY has.place DESC LIMIT 1)";
+   AND (t.oid = ANY (has.trigger) OR pg_catalog.pg_get_userbyid(t.relowner) = installer)
+ ORDER BY nth, (t.oid = has.place) IS TRUE DESC)";
 
 // Null if the comment is not one that this function's attach could have written.
 std::optional<Queue> read_table_comment(std::string_view comment, std::string_view function) {
@@ -74,17 +86,27 @@ std::optional<Queue> read_table_comment(std::string_view comment, std::string_vi
   }
 }
 
-void find_attached_table(Connection& connection, Queue& queue) {
-  const Parameter parameters[] = {queue.schema, queue.preset.table, queue.installer,
-                                  queue.installed_home, queue.preset.prefix() + "_taken"};
-  const Result table = connection.query(vouching_table_query, parameters, installed_tables_limit);
-  if (table.rows() == 0) return;
-  queue.table_oid = table.text(0, 0);
-  queue.schema = table.text(0, 1);
-  queue.preset.table = table.text(0, 2);
-  queue.owner = table.text(0, 3);
-  queue.trusts_installer = table.boolean(0, 4);
-  queue.has_columns = true;
+void find_attached_tables(Connection& connection, std::vector<Queue>& queues) {
+  if (queues.empty()) return;
+  const auto each = [&](const auto& field) {
+    std::vector<std::string> values;
+    std::ranges::transform(queues, std::back_inserter(values), field);
+    return array_parameter(values);
+  };
+  const Parameter parameters[] = {
+      each(&Queue::schema), each(&Queue::attached_table), each(&Queue::installer),
+      each(&Queue::installed_home),
+      each([](const Queue& queue) { return queue.preset.prefix() + "_taken"; })};
+  const Result tables = connection.query(vouching_tables_query, parameters, installed_tables_limit);
+  for (int row = 0; row < tables.rows(); ++row) {
+    Queue& queue = queues.at(static_cast<std::size_t>(tables.integer(row, 0)));
+    queue.table_oid = tables.text(row, 1);
+    queue.schema = tables.text(row, 2);
+    queue.preset.table = tables.text(row, 3);
+    queue.owner = tables.text(row, 4);
+    queue.trusts_installer = tables.boolean(row, 5);
+    queue.has_columns = true;
+  }
 }
 
 }  // namespace
@@ -116,10 +138,9 @@ std::vector<Queue> attached_tables(Connection& connection) {
       return each.settings.kind == queue->settings.kind &&
              each.installed_home == queue->installed_home && each.installer == queue->installer;
     });
-    if (is_second_copy) continue;
-    find_attached_table(connection, *queue);
-    found.push_back(std::move(*queue));
+    if (!is_second_copy) found.push_back(std::move(*queue));
   }
+  find_attached_tables(connection, found);
   return found;
 }
 

@@ -11,6 +11,7 @@
 #include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
 #include "cli/presets/table/installed.hpp"
+#include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
@@ -174,9 +175,10 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
 
   description.options = merged_options(description.options, request.table);
   if (description.options.running.empty()) {
-    throw OptionError("--running", fmt::format("it is required. Check and edit this guess: {}",
+    throw OptionError("--running", fmt::format("it is required. Check this guess: {}",
                                                guess_command(database, table, command)));
   }
+  reject_stray_words(description.options);
   require_outcome(description.options, request);
   describe_table(connection, table, description);
   queue.settings.table = std::move(description);

@@ -5,6 +5,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/log.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "client/store_error.hpp"
 
@@ -27,15 +30,74 @@ BEGIN
 END $$;
 )";
 
-std::string planning_of(std::string_view statement) {
-  return fmt::format("FOR ql3_line IN EXPLAIN {} LOOP END LOOP;", statement);
-}
+// Raises an error of class 23 if a constraint on the column {0} alone excludes the value {1}.
+constexpr std::string_view constraint_trial = R"(DO $$
+DECLARE
+  rule record;
+  is_allowed boolean;
+BEGIN
+  FOR rule IN
+    SELECT attname, format_type(atttypid, NULL) AS type, c.*
+      FROM pg_attribute,
+           LATERAL (SELECT 'NOT NULL', CASE WHEN attnotnull THEN format('%I IS NOT NULL', attname)
+                                            ELSE 'true' END
+                    UNION ALL
+                    SELECT conname::text, pg_get_expr(conbin, conrelid) FROM pg_constraint
+                     WHERE conrelid = attrelid AND contype = 'c' AND conkey = ARRAY[attnum])
+             AS c (name, condition)
+     WHERE attrelid = '@table@'::regclass AND attname = {0}
+  LOOP
+    EXECUTE format('SELECT %s FROM (SELECT (%s)::%s OFFSET 0) AS j (%I) WHERE num_nulls(%4$I) < 2',
+                   rule.condition, {1}, rule.type, rule.attname) INTO is_allowed;
+    IF NOT is_allowed THEN
+      RAISE check_violation USING MESSAGE = format('constraint %s excludes it', rule.name);
+    END IF;
+  END LOOP;
+END $$;
+)";
 
 // Whether the statement is at fault, rather than the connection or the caller's privileges.
 bool is_statement_fault(const StoreError& error) {
   const std::string& state = error.sqlstate();
   return state != "42501" && (state.starts_with("42") || state.starts_with("22") ||
                               state == "0A000" || state == "3F000");
+}
+
+// For "column does not exist": the column with capitals that the statement failed to quote.
+std::string unquoted_column(Connection& connection, const Queue& queue,
+                            const std::string& message) {
+  const Parameter parameters[] = {queue.table_oid, message};
+  const Result found = connection.query(
+      "SELECT pg_catalog.lower(attname::text COLLATE \"C\") AS folded, attname"
+      "  FROM pg_catalog.pg_attribute WHERE attrelid = $1::oid AND attname::text ~ '[A-Z]'"
+      "   AND pg_catalog.strpos($2::text, pg_catalog.lower(attname::text COLLATE \"C\")) > 0"
+      " ORDER BY pg_catalog.length(attname::text) DESC",
+      parameters, trial_limit);
+  if (found.rows() == 0) return {};
+  return missing_quotes(std::string(found.text(0, 0)), {std::string(found.text(0, 1))});
+}
+
+// Released versions accepted such options, so they are not rejected.
+void warn_of_excluded_values(Connection& connection, const Queue& queue, RunAs run_as,
+                             std::string_view option, const std::string& text) {
+  for (const ColumnValue& value : column_values(option, text)) {
+    const std::string trial =
+        fmt::format(constraint_trial, sql_literal(value.column), sql_literal(value.sql));
+    try {
+      connection.run(trial_script(queue, run_as, trial), trial_limit);
+    } catch (const StoreError& error) {
+      if (error.sqlstate().starts_with("23")) {
+        log::warn("{}: no row can have {} = {}: {}", option, double_quoted(value.column), value.sql,
+                  error.server().message);
+      } else if (!is_statement_fault(error)) {
+        throw;
+      }
+    }
+  }
+}
+
+std::string planning_of(std::string_view statement) {
+  return fmt::format("FOR ql3_line IN EXPLAIN {} LOOP END LOOP;", statement);
 }
 
 }  // namespace
@@ -68,6 +130,9 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
     } catch (const StoreError& error) {
       if (!is_statement_fault(error)) throw;
       const ServerText& server = error.server();
+      const std::string cause =
+          error.sqlstate() == "42703" ? unquoted_column(connection, queue, server.message) : "";
+      if (!cause.empty()) throw OptionError(option, cause);
       throw OptionError(option, server.message + (server.hint.empty() ? "" : ". " + server.hint));
     }
   };
@@ -82,6 +147,11 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   const bool has_plan = !then.empty() && !then.front().is("notify");
   attempt("--then", options.then,
           has_plan ? planning_of("@then@") : "IF false THEN @then_statement@ END IF;");
+
+  warn_of_excluded_values(connection, queue, run_as, "--running", options.running);
+  warn_of_excluded_values(connection, queue, run_as, "--requeue", options.requeue);
+  warn_of_excluded_values(connection, queue, run_as, "--fail", options.fail);
+  for (const std::string& note : idle_options(queue.settings, options)) log::warn("{}", note);
 }
 
 std::string describe_table_options(const ConnectionOptions& database, const Queue& queue,

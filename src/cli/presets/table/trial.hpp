@@ -15,7 +15,7 @@ namespace ql3::cli::presets {
 std::string evaluate_as_owner(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
                               std::string_view expression);
 
-// Plans each option's statement, and runs none. Throws OptionError.
+// Plans each option's statement, and runs none. Throws OptionError, and logs lesser mistakes.
 void try_table_options(const ConnectionOptions& database, const Queue& queue, RunAs run_as);
 
 // The options in effect, and how many rows match --running.

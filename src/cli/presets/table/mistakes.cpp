@@ -1,0 +1,128 @@
+#include "cli/presets/table/mistakes.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <span>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/table/placeholders.hpp"
+#include "cli/presets/table/sql_text.hpp"
+
+namespace ql3::cli::presets {
+
+namespace {
+
+std::string folded_name(std::string_view name) {
+  std::string folded;
+  for (const unsigned char each : name) {
+    folded += static_cast<char>(each < 0x80 ? std::tolower(each) : each);
+  }
+  return folded;
+}
+
+void reject_stray_words_in(std::string_view option, const std::string& text, bool is_set_list) {
+  const std::vector<SqlToken> tokens = split_sql(option, text);
+  const std::string marker = folded_name(edit_marker);
+  if (std::ranges::any_of(tokens, [&](const SqlToken& each) { return each.is(marker); })) {
+    throw OptionError(option, fmt::format("this is still a template. Check it against the "
+                                          "application's code, and replace or remove {}",
+                                          edit_marker));
+  }
+  const bool has_where = std::ranges::any_of(
+      tokens, [](const SqlToken& each) { return each.depth == 0 && each.is("where"); });
+  if (!is_set_list) {
+    if (has_where) throw OptionError(option, "write only the condition, without WHERE");
+    return;
+  }
+  // Neither word is reserved, so "set = 1" assigns a column.
+  const bool has_verb = tokens.size() > 1 && (tokens[0].is("set") || tokens[0].is("update")) &&
+                        (tokens[1].is_name() || tokens[1].is("("));
+  if (has_verb) throw OptionError(option, "write only the assignments, without UPDATE or SET");
+  if (has_where) {
+    throw OptionError(option, "write only the assignments, without WHERE; ql3 selects the row");
+  }
+}
+
+bool is_constant(const SqlToken& token) {
+  return token.type == TokenType::string || token.type == TokenType::number || token.is("null");
+}
+
+bool ends_value(std::span<const SqlToken> rest) {
+  return rest.empty() || rest[0].is(",") || rest[0].is(")") || rest[0].is("and") ||
+         rest[0].is("or");
+}
+
+}  // namespace
+
+void reject_stray_words(const TableOptions& options) {
+  reject_stray_words_in("--running", options.running, false);
+  reject_stray_words_in("--requeue", options.requeue, true);
+  reject_stray_words_in("--fail", options.fail, true);
+  reject_stray_words_in("--fail-when", options.fail_when, false);
+}
+
+std::string missing_quotes(const std::string& name, const std::vector<std::string>& columns) {
+  const auto found = std::ranges::find(columns, name, folded_name);
+  if (found == columns.end() || *found == name) return {};
+  return fmt::format("column {0} has capitals, so it needs double quotes: {1}", *found,
+                     double_quoted(*found));
+}
+
+std::vector<std::string> idle_options(const Settings& settings, const TableOptions& options) {
+  std::vector<std::string> notes;
+  std::string cause;
+  if (options.requeue.empty()) {
+    cause = "there is no --requeue";
+  } else if (settings.fail_on_death) {
+    cause = "--on-death fail applies --fail at the first death";
+  }
+  if (!cause.empty()) {
+    for (const auto& [option, value] :
+         {std::pair("--requeue", options.requeue), std::pair("--then", options.then)}) {
+      if (!value.empty()) notes.push_back(fmt::format("{} never runs, because {}", option, cause));
+    }
+    if (!options.fail_when.empty()) {
+      notes.push_back(fmt::format("--fail-when has no effect, because {}", cause));
+    }
+  } else if (settings.max_deaths == 1) {
+    notes.emplace_back("--requeue never runs after a death, because --max-deaths is 1");
+  }
+  const std::vector<SqlToken> running = split_sql("--running", options.running);
+  for (const std::string& name : ignored_columns(options)) {
+    const auto is_column = [&](const SqlToken& each) {
+      return each.is_name() && each.value == name;
+    };
+    if (std::ranges::none_of(running, is_column)) continue;
+    notes.push_back(fmt::format("--ignore-columns has no effect on {}, because --running uses it",
+                                double_quoted(name)));
+  }
+  return notes;
+}
+
+std::vector<ColumnValue> column_values(std::string_view option, const std::string& text) {
+  const std::vector<SqlToken> all = split_sql(option, text);
+  std::vector<ColumnValue> values;
+  for (std::span<const SqlToken> rest = all; rest.size() >= 3; rest = rest.subspan(1)) {
+    if (rest[0].is_name() && rest[1].is("=") && is_constant(rest[2]) &&
+        ends_value(rest.subspan(3))) {
+      values.push_back({rest[0].value, rest[2].sql});
+    } else if (is_constant(rest[0]) && rest[1].is("=") && rest[2].is_name() &&
+               ends_value(rest.subspan(3))) {
+      values.push_back({rest[2].value, rest[0].sql});
+    } else if (rest[0].is_name() && rest[1].is("in") && rest[2].is("(")) {
+      for (const SqlToken& item : rest.subspan(3)) {
+        if (is_constant(item)) {
+          values.push_back({rest[0].value, item.sql});
+        } else if (!item.is(",")) {
+          break;
+        }
+      }
+    }
+  }
+  return values;
+}
+
+}  // namespace ql3::cli::presets

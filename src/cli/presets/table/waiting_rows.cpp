@@ -1,0 +1,120 @@
+#include "cli/presets/table/waiting_rows.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/table/trial.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::presets {
+
+namespace {
+
+constexpr auto sampling_limit = std::chrono::seconds(30);
+
+// For each column but the status and the key: whether to clear it, or the doubt that it raises. A
+// plain name is in lower case, without separators. Without a waiting row, the defaults show one.
+// No value of a row leaves the server.
+constexpr const char* comparison_expression = R"(
+WITH labels (status, waiting, running) AS (SELECT {1}::text, {2}::text, {3}::text),
+sample AS (
+  SELECT label = running AS is_running, to_jsonb(j.*) AS job
+    FROM labels, unnest(ARRAY[waiting, running]) AS label,
+         LATERAL (SELECT * FROM (SELECT * FROM @table@ LIMIT 200000) AS j
+                   WHERE j.{0}::text = label LIMIT 100) AS j),
+totals AS (SELECT count(*) FILTER (WHERE NOT is_running) AS waiting_rows,
+                  count(*) FILTER (WHERE is_running) AS running_rows FROM sample),
+columns AS (
+  SELECT attnum, attname, attnotnull, translate(lower(attname), '_ ', '') AS plain, adbin,
+         substring(pg_get_expr(adbin, attrelid) FROM '^''?([^''(]*)(?:''::.*)?$') AS constant,
+         ARRAY(SELECT job ->> attname FROM sample WHERE NOT is_running) AS in_waiting,
+         ARRAY(SELECT job ->> attname FROM sample WHERE is_running) AS in_running
+    FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
+   WHERE attrelid = {4} AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+     AND NOT EXISTS (SELECT FROM pg_index
+                      WHERE indrelid = attrelid AND indisprimary AND attnum = ANY (indkey))),
+findings AS (
+  SELECT attnum, quote_ident(attname) AS name, CASE
+    WHEN attname = status THEN CASE
+      WHEN waiting_rows + running_rows = 0 THEN 'has neither value in any sampled row'
+      WHEN waiting_rows = 0 AND constant IS DISTINCT FROM waiting
+        THEN 'has the waiting value in no sampled row, and not by default' END
+    WHEN strpos(array_to_string(in_waiting, ' '), waiting) > 0
+         OR strpos(array_to_string(in_running, ' '), running) > 0 THEN 'repeats the status'
+    WHEN plain ~ '(status|state|phase)$' THEN 'may be a second status'
+    WHEN plain ~ '^(is)?(locked|reserved|claimed|picked|started|taken|running|processing)'
+         OR plain ~ '^(worker|lock|lease|claim)(id|name|token|owner|until|expiresat)?$|heartbeat'
+      THEN CASE WHEN attnotnull OR adbin IS NOT NULL OR w.set > 0
+                THEN 'may be a lock, but a waiting row has a value in it' ELSE 'clear' END
+    WHEN plain ~ 'visib|lease|^vt$' THEN 'may hide a job until a time'
+    WHEN plain ~ '^(num|n)?(attempts?|tries|retries|retrycount)$|version$'
+      THEN 'may change at each attempt, and --fail-when may be needed'
+    WHEN w.set = 0 AND adbin IS NULL AND NOT attnotnull THEN CASE
+      WHEN r.set > 0 THEN 'is set in running rows, and in no sampled waiting row'
+      WHEN running_rows = 0 AND plain !~ '^(finished|completed|failed)at$|error|result'
+        THEN 'may be set when a job is taken, because no sampled row is running' END
+    WHEN running_rows > 0 AND usual.value IS NOT NULL
+         AND (usual.value = ANY (in_running)) IS NOT TRUE
+      THEN 'differs between waiting and running rows' END AS finding
+    FROM columns, labels, totals,
+         LATERAL (SELECT count(v), count(DISTINCT v), min(v) FROM unnest(in_waiting) AS v)
+           AS w (set, kinds, least),
+         LATERAL (SELECT count(v) FROM unnest(in_running) AS v) AS r (set),
+         LATERAL (SELECT CASE WHEN waiting_rows = 0 AND constant !~ '^[A-Z_]+$' THEN constant
+                              WHEN w.kinds = 1 AND (waiting_rows > 2 OR w.least = constant)
+                              THEN w.least END) AS usual (value))
+SELECT json_build_object(
+  'cleared', ARRAY(SELECT name FROM findings WHERE finding = 'clear' ORDER BY attnum),
+  'doubts', ARRAY(SELECT name || ' ' || finding FROM findings WHERE finding <> 'clear'
+                   ORDER BY attnum)
+            || ARRAY(SELECT DISTINCT format('table %s refers to it, and may hold state too',
+                                            conrelid::regclass)
+                       FROM pg_constraint WHERE confrelid = {4} AND conrelid <> confrelid)))";
+
+// Null if the table cannot be read.
+nlohmann::json read_as_owner(const ConnectionOptions& database, const TableName& table,
+                             const std::string& expression) {
+  Queue queue;
+  queue.schema = table.schema;
+  queue.preset.table = table.name;
+  queue.preset.declared.emplace();
+  try {
+    const bool is_superuser = Connection(database)
+                                  .query(
+                                      "SELECT pg_catalog.current_setting('is_superuser')::boolean"
+                                      " AND session_user <> $1::name",
+                                      std::vector<Parameter>{table.owner}, sampling_limit)
+                                  .boolean(0, 0);
+    const RunAs run_as = is_superuser ? RunAs::extension : RunAs::session;
+    return nlohmann::json::parse(evaluate_as_owner(database, queue, run_as, expression), nullptr,
+                                 false);
+  } catch (const StoreError&) {
+    return {};
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> sampled_labels(const ConnectionOptions& database, const TableName& table,
+                                        const std::string& column) {
+  const nlohmann::json labels = read_as_owner(
+      database, table,
+      fmt::format("to_json(ARRAY(SELECT DISTINCT label FROM (SELECT left({}::text, 30) FROM "
+                  "@table@ LIMIT 200000) AS sample (label) WHERE label IS NOT NULL LIMIT 20))",
+                  sql_identifier(column)));
+  return labels.is_array() ? labels.get<std::vector<std::string>>() : std::vector<std::string>();
+}
+
+Restoration compare_rows(const ConnectionOptions& database, const TableName& table,
+                         const StatusLabels& status) {
+  const nlohmann::json found = read_as_owner(
+      database, table,
+      fmt::format(comparison_expression, sql_identifier(status.column), sql_literal(status.column),
+                  sql_literal(status.waiting), sql_literal(status.running), table.oid));
+  if (!found.is_object()) return {{}, {"its rows cannot be read"}};
+  return {found.at("cleared").get<std::vector<std::string>>(),
+          found.at("doubts").get<std::vector<std::string>>()};
+}
+
+}  // namespace ql3::cli::presets
