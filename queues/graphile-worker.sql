@@ -26,7 +26,18 @@
 -- check rarer. It also runs soon after each worker starts.
 
 -- Define: when
-WHEN (current_setting('application_name') LIKE 'ql3:%')
+WHEN (current_setting('application_name') LIKE 'ql3:%' OR @note_is_due@)
+
+-- Define: taker_name
+NEW.locked_by::pg_catalog.text
+
+-- Define: prepare
+    IF @note_is_due@ THEN
+      @note_taker@
+    END IF;
+    IF (worker[1] OPERATOR(pg_catalog.~~) 'ql3:%') IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
 
 -- Only the first job of a batch needs work.
 -- Define: taken

@@ -34,6 +34,9 @@
 NEW.state OPERATOR(pg_catalog.=) 'executing'
         AND OLD.state OPERATOR(pg_catalog.<>) 'executing' AND NEW.attempted_at IS NOT NULL
 
+-- Define: taker_name
+NEW.attempted_by[1]::pg_catalog.text
+
 -- Define: record
 INSERT INTO @home@.@records@
       SELECT NEW.id, NEW.attempted_at AT TIME ZONE 'UTC', pg_catalog.statement_timestamp(),

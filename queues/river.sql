@@ -27,8 +27,18 @@
 -- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
 -- after its first death, and with River's default backoff after that.
 
+-- An unwrapped session runs the trigger only until it has taken a job.
 -- Define: when
-WHEN (current_setting('application_name') LIKE 'ql3:%')
+WHEN (current_setting('application_name') LIKE 'ql3:%'
+        OR concat(current_setting('@cache@_names', true)) = '')
+
+-- Define: taker_name
+NEW.attempted_by[pg_catalog.cardinality(NEW.attempted_by)]::pg_catalog.text
+
+-- Define: prepare
+    IF (worker[1] OPERATOR(pg_catalog.~~) 'ql3:%') IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
 
 -- Define: taken
 NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'

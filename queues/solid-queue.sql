@@ -38,6 +38,9 @@ INSERT
 -- Define: taken
 NEW.id IS NOT NULL
 
+-- Define: taker_name
+NEW.process_id::pg_catalog.text
+
 -- Define: record
 INSERT INTO @home@.@records@
       SELECT NEW.id, pg_catalog.statement_timestamp(), pg_catalog.statement_timestamp(), worker[2],

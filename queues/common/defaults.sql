@@ -27,6 +27,21 @@ CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
 
 -- Define: prepare
 
+-- For "ql3 doctor"; see takers.sql. A queue that keeps no time of its last take also calls
+-- note_taker whenever note_is_due, which is every 2 s in a session.
+-- Define: taker_name
+worker[3] OPERATOR(pg_catalog.||) ':' OPERATOR(pg_catalog.||) worker[4]
+
+-- Define: note_taker
+PERFORM @home@.@prefix@_note_taker(worker[2], CASE WHEN @reparse@ THEN @taker_name@ END);
+
+-- Define: first_take
+@note_taker@
+
+-- Define: note_is_due
+(pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('@cache@_noted_until', true))::pg_catalog.float8)
+
 -- The share of the trigger's writes that first prune the records.
 -- Define: prune_rate
 0.002

@@ -35,6 +35,8 @@ BEGIN
   RETURN worker;
 END $$;
 
+-- Include: takers
+
 -- False if something was added to the records table that could reject one row and not another.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_records_are_plain() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -80,6 +82,7 @@ BEGIN
     IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
        IS NOT TRUE THEN
       worker := @home@.@prefix@_worker();
+      @first_take@
     END IF;
     IF pg_catalog.random() OPERATOR(pg_catalog.<) @prune_rate@ THEN
       PERFORM @home@.@prefix@_prune();

@@ -64,7 +64,14 @@ INSERT OR UPDATE OR DELETE
     ELSE
       job_id := CASE WHEN @reparse@ THEN @id:NEW@ END;
       job_keys := CASE WHEN @reparse@ THEN @keys:NEW@ END;
+      IF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@
+         AND (change OPERATOR(pg_catalog.=) 'taken' OR @inserter_runs@) THEN
+        @note_taker@
+      END IF;
     END IF;
+
+-- A session's first write need not take a job.
+-- Define: first_take
 
 -- A record without holders is that of a job that ql3 has requeued, and carries its deaths into the
 -- next attempt. Any other end resets them: a recurring task keeps its key, and would otherwise fail

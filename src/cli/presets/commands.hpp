@@ -23,6 +23,8 @@ struct TableRequest {
   std::optional<std::string> type;
   std::optional<std::string> ignore_columns;
   std::optional<bool> inserter_runs;
+  std::optional<std::string> waiting;
+  std::optional<std::string> due;
 
   bool operator==(const TableRequest&) const = default;
 };

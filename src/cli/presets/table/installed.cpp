@@ -111,7 +111,15 @@ void find_attached_tables(Connection& connection, std::vector<Queue>& queues) {
 
 }  // namespace
 
-nlohmann::json table_as_json(const JobTable& table) { return table; }
+nlohmann::json table_as_json(const JobTable& table) {
+  nlohmann::json stored = table;
+  // Comments of earlier releases lack these two.
+  if (!table.options.waiting.empty()) {
+    stored["options"]["waiting"] = table.options.waiting;
+    stored["options"]["due"] = table.options.due;
+  }
+  return stored;
+}
 
 Settings settings_from_json(const nlohmann::json& stored) {
   Settings settings;
@@ -122,7 +130,11 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.own_schema = stored.value("own_schema", false);
   settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
-  if (stored.contains("job_table")) settings.table = stored["job_table"].get<JobTable>();
+  if (stored.contains("job_table")) {
+    TableOptions& options = settings.table.emplace(stored["job_table"].get<JobTable>()).options;
+    options.waiting = stored["job_table"]["options"].value("waiting", "");
+    options.due = stored["job_table"]["options"].value("due", "");
+  }
   return settings;
 }
 

@@ -16,6 +16,8 @@ struct TableOptions {
   std::string type;
   std::string ignore_columns;
   bool inserter_runs = false;
+  std::string waiting = {};
+  std::string due = {};
 
   bool operator==(const TableOptions&) const = default;
 };

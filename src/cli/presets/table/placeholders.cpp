@@ -178,6 +178,8 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
       {"@fail_when@", sql_or("--fail-when", options.fail_when, "false")},
       {"@then@", sql_or("--then", options.then, "")},
       {"@then_statement@", then_statement(options.then)},
+      {"@waiting@", sql_or("--waiting", options.waiting, "false")},
+      {"@due@", sql_or("--due", options.due, "NULL::timestamptz")},
       {"@type@", sql_or("--type", options.type, "NULL")}};
   for (const std::string_view row : {"NEW", "OLD", "j", ""}) {
     values[fmt::format("@running:{}@", row)] =

@@ -128,6 +128,10 @@ void require_outcome(const TableOptions& options, const AttachRequest& request) 
   if (options.fail.empty() && request.on_death == "fail") {
     throw OptionError("--on-death", "fail needs --fail");
   }
+  if (options.waiting.empty() != options.due.empty()) {
+    throw OptionError(options.due.empty() ? "--waiting" : "--due",
+                      "--waiting and --due must be given together");
+  }
   if (request.trust_pooler.value_or(false)) {
     throw OptionError("--trust-pooler", "for this table, pass it to ql3 run instead");
   }
@@ -144,6 +148,8 @@ TableOptions merged_options(TableOptions options, const TableRequest& request) {
   options.type = request.type.value_or(options.type);
   options.ignore_columns = request.ignore_columns.value_or(options.ignore_columns);
   options.inserter_runs = request.inserter_runs.value_or(options.inserter_runs);
+  options.waiting = request.waiting.value_or(options.waiting);
+  options.due = request.due.value_or(options.due);
   return options;
 }
 
