@@ -25,6 +25,8 @@ struct ReadyCheck {
 };
 
 // Every check, in the order of the server. Read-only, also on a standby. Throws StoreError.
+// Call ql3_ready only through this function: where an older extension could crash the server, it
+// returns one failed check instead.
 std::vector<ReadyCheck> ask_ready(Connection& connection);
 
 // Why the database cannot do what `need` (recovery, dispatch) requires, as "check: remedy" for
