@@ -211,14 +211,17 @@ SELECT seq_tup_read + idx_tup_fetch - :before < 200 AS reads_a_page FROM pg_stat
 COMMIT;
 SELECT FROM ql3_detach_source('zoneless');
 
--- 64 sources, and not one more; 63 bytes of kind.
+-- 256 sources, and not one more; 63 bytes of kind.
 SET client_min_messages = error;
-SELECT count(*) FROM generate_series(1, 63) AS n, ql3_attach_source('many_' || n, 'lost');
+SELECT count(*) FROM generate_series(1, 255) AS n, ql3_attach_source('many_' || n, 'lost');
 SELECT FROM ql3_attach_source(repeat('k', 63), 'lost');
 SELECT FROM ql3_attach_source('one_more', 'lost');
 -- Each row of a page is of some kind that lists it, none twice.
 SELECT count(*), count(DISTINCT (kind, id)) FROM ql3_claim('A', 128, '5 min', tok(10));
-SELECT count(*) FROM generate_series(1, 63) AS n, ql3_detach_source('many_' || n);
+-- A supervisor names all of its kinds, also when it repeats a call.
+SELECT count(*) FROM (SELECT array_agg(kind) FROM ql3_kinds()) AS k (names), generate_series(1, 2) AS n,
+  LATERAL ql3_claim('A', 128 + 0 * n, '5 min', tok(911), names);
+SELECT count(*) FROM generate_series(1, 255) AS n, ql3_detach_source('many_' || n);
 SELECT FROM ql3_attach_source('one_more', 'lost');
 SELECT FROM ql3_detach_source('one_more');
 SELECT FROM ql3_detach_source(repeat('k', 63));

@@ -42,7 +42,7 @@ inline constexpr std::int64_t older_than_max = 36'500 * one_day;
 inline constexpr std::int32_t prune_batch_max = 100'000;
 
 inline constexpr std::int32_t failure_count_max = 1'000'000;
-inline constexpr std::int32_t sources_max = 64;
+inline constexpr std::int32_t sources_max = 256;
 
 inline constexpr std::size_t owner_max = 128;
 inline constexpr std::size_t kind_max = 63;

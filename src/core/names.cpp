@@ -115,11 +115,11 @@ void check_page_size(std::int32_t value, std::string_view argument) {
   check_count(value, page_size_min, page_size_max, argument);
 }
 
-void check_array_length(std::int64_t value, std::string_view argument) {
-  if (value >= page_size_min && value <= page_size_max) return;
+void check_array_length(std::int64_t value, std::string_view argument, std::int64_t highest) {
+  if (value >= page_size_min && value <= highest) return;
   message_text<error_text_max> message;
   message << argument << " has " << value << " elements: it must have " << page_size_min << " to "
-          << page_size_max;
+          << highest;
   throw error(sqlstate::invalid_parameter, message);
 }
 

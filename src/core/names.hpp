@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "limits.hpp"
 #include "utf8.hpp"
 
 namespace ql3 {
@@ -43,7 +44,8 @@ void check_reason(std::string_view value, std::string_view argument = "reason");
 void check_page_size(std::int32_t value, std::string_view argument = "page_size");
 
 // The elements of an array argument: 1 to 128.
-void check_array_length(std::int64_t value, std::string_view argument);
+void check_array_length(std::int64_t value, std::string_view argument,
+                        std::int64_t highest = page_size_max);
 
 // An array that goes with another one, element by element.
 void check_same_length(std::int64_t value, std::string_view argument, std::int64_t expected,

@@ -20,7 +20,7 @@ TEST(ContractLimits, are_the_published_ones) {
   EXPECT_EQ(ql3::observe_after_max, 86'400'000'000);
   EXPECT_EQ(ql3::observe_after_default, 300'000'000);
   EXPECT_EQ(ql3::failure_count_max, 1'000'000);
-  EXPECT_EQ(ql3::sources_max, 64);
+  EXPECT_EQ(ql3::sources_max, 256);
   EXPECT_EQ(ql3::owner_max, 128U);
   EXPECT_EQ(ql3::kind_max, 63U);
   EXPECT_EQ(ql3::id_max, 255U);

@@ -54,7 +54,7 @@ void warn_long(std::string_view kind, std::string_view id) {
 }
 
 void check_same_request(const remembered_page& page, const claim_request& request,
-                        const std::optional<bounded<std::string_view>>& kinds) {
+                        const std::optional<kind_list>& kinds) {
   if (page.owner != request.owner) refuse_other("owner");
   if (page.page_size != request.page_size) refuse_other("page_size");
   if (page.kinds.has_value() != kinds.has_value() || (kinds && *page.kinds != *kinds)) refuse_other("kinds");
@@ -150,7 +150,7 @@ Datum claim_as(const char* function, FunctionCallInfo fcinfo, bool with_names) {
   result_set result(fcinfo);
 
   in_session([&] {
-    std::optional<bounded<std::string_view>> kinds = read_kinds(given, arg_kinds);
+    std::optional<kind_list> kinds = read_kinds(given, arg_kinds);
     if (kinds) std::sort(kinds->begin(), kinds->end());
     granted_kinds const mine(runtime);
     per_source<source> const sources = sources_of(kinds, mine);

@@ -18,7 +18,7 @@ bool named_jobs::is_urgent(std::string_view kind, std::string_view id) const noe
 
 named_jobs read_named_jobs(const arguments& given, int first) {
   named_jobs jobs{};
-  if (!given.is_null(first)) jobs.surveyed_kinds = given.texts(first, "surveyed_kinds");
+  if (!given.is_null(first)) jobs.surveyed_kinds = given.kinds(first, "surveyed_kinds");
   if (!given.is_null(first + 1)) jobs.kinds = given.texts(first + 1, "job_kinds");
   if (!given.is_null(first + 2)) jobs.ids = given.texts(first + 2, "ids");
   if (!given.is_null(first + 3)) jobs.lost_ats = given.times(first + 3, "lost_ats");

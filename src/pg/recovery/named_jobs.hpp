@@ -6,7 +6,7 @@
 namespace ql3::pg {
 
 struct named_jobs {
-  bounded<std::string_view> surveyed_kinds;
+  kind_list surveyed_kinds;
   bounded<std::string_view> kinds;
   bounded<std::string_view> ids;
   bounded<instant> lost_ats;

@@ -77,14 +77,13 @@ std::optional<remembered_page> find_page(const unsigned char* token_digest) {
   remembered_page page;
   page.owner = keep_text(found.text(0, 1));
   page.page_size = found.number32(0, 2);
-  if (!found.is_null(0, 3)) page.kinds = found.texts(0, 3);
+  if (!found.is_null(0, 3)) page.kinds = texts_of<kind_list>(found.datum(0, 3, TEXTARRAYOID));
   page.target_kinds = found.texts(0, 4);
   page.target_ids = found.texts(0, 5);
   return page;
 }
 
-void remember_page(const claim_request& request, const std::optional<bounded<std::string_view>>& kinds,
-                   const claim_page& page) {
+void remember_page(const claim_request& request, const std::optional<kind_list>& kinds, const claim_page& page) {
   bounded<std::string_view> target_kinds;
   bounded<std::string_view> target_ids;
   for (const taken_target& each : page.targets()) {
@@ -96,7 +95,8 @@ void remember_page(const claim_request& request, const std::optional<bounded<std
   bounded<instant> cursor_times;
   for (const source_reader& each : page.readers()) {
     place const reached = read_place(each.from().kind, each.from().generation, walk::discovery)->at;
-    if (reached.at_start()) continue;
+    // A cursor only saves work after a restart, so those of further sources can be left out.
+    if (reached.at_start() || cursor_kinds.size() == cursor_kinds.capacity()) continue;
     cursor_kinds.push_back(each.from().kind);
     cursor_ids.push_back(keep_text(reached.id_text()));
     cursor_times.push_back(reached.lost_at);

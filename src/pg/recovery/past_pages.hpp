@@ -9,7 +9,7 @@ namespace ql3::pg {
 struct remembered_page {
   std::string_view owner;
   int page_size;
-  std::optional<bounded<std::string_view>> kinds;
+  std::optional<kind_list> kinds;
   bounded<std::string_view> target_kinds;
   bounded<std::string_view> target_ids;
 };
@@ -17,8 +17,7 @@ struct remembered_page {
 std::optional<remembered_page> find_page(const unsigned char* token_digest);
 
 // `kinds` sorted; absent = all.
-void remember_page(const claim_request& request, const std::optional<bounded<std::string_view>>& kinds,
-                   const claim_page& page);
+void remember_page(const claim_request& request, const std::optional<kind_list>& kinds, const claim_page& page);
 
 // Forgets pages that have been over for 10 minutes, looking at `most` of them; answers how many. Never waits.
 // `from_start`: also at those that an earlier look may have passed over.

@@ -12,7 +12,8 @@ struct elements {
   int count;
 };
 
-elements open_array(Datum value, const char* name, Oid type, int width, bool by_value, char alignment) {
+elements open_array(Datum value, const char* name, Oid type, int width, bool by_value, char alignment,
+                    int highest = page_size_max) {
   struct shape {
     ArrayType* array;
     int dimensions;
@@ -25,7 +26,7 @@ elements open_array(Datum value, const char* name, Oid type, int width, bool by_
   if (found.dimensions > 1)
     throw error(sqlstate::invalid_parameter,
                 (message_text<160>() << name << " has " << found.dimensions << " dimensions, not one").view());
-  check_array_length(found.count, name);
+  check_array_length(found.count, name, highest);
   return call([&] {
     elements read{};
     require_type(ARR_ELEMTYPE(found.array), type, "array element", 1);
@@ -38,6 +39,17 @@ elements open_array(Datum value, const char* name, Oid type, int width, bool by_
 [[noreturn]] void refuse_null_element(const char* name, int at) {
   throw error(sqlstate::null_argument,
               (message_text<160>() << "element " << at + 1 << " of " << name << " must not be null").view());
+}
+
+template <class List>
+List text_elements(Datum array, const char* name) {
+  List result;
+  const elements read = open_array(array, name, TEXTOID, -1, false, TYPALIGN_INT, static_cast<int>(result.capacity()));
+  for (int at = 0; at < read.count; ++at) {
+    if (read.nulls[at]) refuse_null_element(name, at);
+    result.push_back(text_of(read.values[at]));
+  }
+  return result;
 }
 
 bounded<std::int64_t> int64_elements(Datum array, const char* name, Oid type) {
@@ -123,13 +135,11 @@ std::string_view arguments::reason(int position) const {
 }
 
 bounded<std::string_view> arguments::texts(int position, const char* name) const {
-  bounded<std::string_view> result;
-  const elements read = open_array(datum(position, name, TEXTARRAYOID), name, TEXTOID, -1, false, TYPALIGN_INT);
-  for (int at = 0; at < read.count; ++at) {
-    if (read.nulls[at]) refuse_null_element(name, at);
-    result.push_back(text_of(read.values[at]));
-  }
-  return result;
+  return text_elements<bounded<std::string_view>>(datum(position, name, TEXTARRAYOID), name);
+}
+
+kind_list arguments::kinds(int position, const char* name) const {
+  return text_elements<kind_list>(datum(position, name, TEXTARRAYOID), name);
 }
 
 bounded<std::optional<std::string_view>> arguments::maybe_texts(int position, const char* name) const {

@@ -33,6 +33,7 @@ class arguments {
 
   // Arrays: one dimension, no NULL element unless said, at most page_size_max elements.
   bounded<std::string_view> texts(int position, const char* name) const;
+  kind_list kinds(int position, const char* name) const;  // up to its capacity
   bounded<std::optional<std::string_view>> maybe_texts(int position, const char* name) const;
   bounded<std::optional<Datum>> maybe_documents(int position, const char* name) const;  // jsonb
   bounded<std::int64_t> numbers(int position, const char* name) const;

@@ -1,5 +1,7 @@
 #include "pg/server/values.hpp"
 
+#include <algorithm>
+
 extern "C" {
 #include "mb/pg_wchar.h"
 #include "utils/fmgrprotos.h"
@@ -29,9 +31,9 @@ std::string_view text_of(Datum value) {
   return {VARDATA_ANY(plain), static_cast<std::size_t>(VARSIZE_ANY_EXHDR(plain))};
 }
 
-Datum text_array(const bounded<std::string_view>& texts) {
-  bounded<Datum> elements;
-  for (std::string_view each : texts) elements.push_back(text_datum(each));
+Datum text_array(const std::string_view* texts, std::size_t count) {
+  boost::container::static_vector<Datum, std::max(page_size_max, sources_max + 1)> elements;
+  for (std::size_t at = 0; at < count; ++at) elements.push_back(text_datum(texts[at]));
   return call([&] {
     return PointerGetDatum(
         construct_array(elements.data(), static_cast<int>(elements.size()), TEXTOID, -1, false, TYPALIGN_INT));
@@ -57,16 +59,6 @@ array_elements::array_elements(Datum array, Oid type) {
     get_typlenbyvalalign(type, &length, &by_value, &alignment);
     deconstruct_array(copy, ARR_ELEMTYPE(copy), length, by_value, alignment, &values, &nulls, &count);
   });
-}
-
-bounded<std::string_view> texts_of(Datum array) {
-  array_elements const read(array, TEXTOID);
-  bounded<std::string_view> texts;
-  for (int at = 0; at < read.count && at < page_size_max; ++at) {
-    if (read.nulls[at]) refuse_null_column();
-    texts.push_back(text_of(read.values[at]));
-  }
-  return texts;
 }
 
 bounded<instant> times_of(Datum array) {

@@ -8,6 +8,8 @@ namespace ql3::pg {
 
 template <class T>
 using bounded = boost::container::static_vector<T, page_size_max>;
+// Every source that can be attached, and the built-in kind.
+using kind_list = boost::container::static_vector<std::string_view, sources_max + 1>;
 
 Datum text_datum(std::string_view bytes);
 Datum bytea_datum(const unsigned char* bytes, std::size_t size);
@@ -27,7 +29,11 @@ inline constexpr Oid timestamptz_array = 1185;
 inline constexpr Oid interval_array = 1187;
 inline constexpr Oid jsonb_array = 3807;
 
-Datum text_array(const bounded<std::string_view>& texts);
+Datum text_array(const std::string_view* texts, std::size_t count);
+template <class List>
+Datum text_array(const List& texts) {
+  return text_array(texts.data(), texts.size());
+}
 Datum time_array(const bounded<instant>& times);
 
 // The elements of an array of any shape, copied into the current memory context. 42804 unless they have this type.
@@ -37,8 +43,17 @@ struct array_elements {
   bool* nulls = nullptr;
   int count = 0;
 };
-// At most page_size_max elements; XX000 if one is NULL.
-bounded<std::string_view> texts_of(Datum array);
+// As many elements as the result holds; XX000 if one is NULL.
+template <class List = bounded<std::string_view>>
+List texts_of(Datum array) {
+  array_elements const read(array, TEXTOID);
+  List texts;
+  for (int at = 0; at < read.count && texts.size() < texts.capacity(); ++at) {
+    if (read.nulls[at]) refuse_null_column();
+    texts.push_back(text_of(read.values[at]));
+  }
+  return texts;
+}
 bounded<instant> times_of(Datum array);
 
 // A uuid as a value.

@@ -58,9 +58,9 @@ std::optional<std::string_view> preset_of(const source& from) {
   return std::nullopt;
 }
 
-std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int position) {
+std::optional<kind_list> read_kinds(const arguments& given, int position) {
   if (given.is_null(position)) return std::nullopt;
-  bounded<std::string_view> kinds = given.texts(position, "kinds");
+  kind_list kinds = given.kinds(position, "kinds");
   if (kinds.empty())
     throw error(sqlstate::invalid_parameter, "kinds must not be empty",
                 "Omit the argument to select every attached kind.");
@@ -74,7 +74,7 @@ std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int 
   return kinds;
 }
 
-per_source<source> sources_of(const std::optional<bounded<std::string_view>>& kinds, const granted_kinds& mine) {
+per_source<source> sources_of(const std::optional<kind_list>& kinds, const granted_kinds& mine) {
   if (!kinds) mine.require_some();
   else
     for (std::string_view kind : *kinds) mine.require(kind);

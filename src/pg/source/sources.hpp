@@ -38,7 +38,7 @@ per_source<source> attached_sources();
 
 // The sources of the kinds asked for, in kind order; all attached ones that are granted when `kinds` is absent.
 // 42501 for a kind that is not granted; 55000 when nothing is attached; 42704 for a kind that is not.
-per_source<source> sources_of(const std::optional<bounded<std::string_view>>& kinds, const granted_kinds& mine);
+per_source<source> sources_of(const std::optional<kind_list>& kinds, const granted_kinds& mine);
 
 // Those that are not paused, with a warning for each that is; `all_kinds`: the caller named none. 55000 when nothing is
 // left to claim: a pause must not look like an empty page.
@@ -71,7 +71,7 @@ class page_sources {
 void require_known_kind(std::string_view kind);
 
 // Kinds argument of claim and observe: absent when NULL; each checked.
-std::optional<bounded<std::string_view>> read_kinds(const arguments& given, int position);
+std::optional<kind_list> read_kinds(const arguments& given, int position);
 
 // The relation that a source's name refers to now.
 struct resolved_source {
