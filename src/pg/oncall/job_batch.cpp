@@ -128,7 +128,7 @@ source job_source(unsigned profiles, std::string_view kind) {
   if (kind == dispatch_kind)
     throw error(sqlstate::invalid_parameter, "a dispatch is not a job, and is never sent again",
                 "Record its outcome with ql3 override.");
-  return sources_of(bounded<std::string_view>{kind}, granted_kinds(profiles))[0];
+  return sources_of(kind_list{kind}, granted_kinds(profiles))[0];
 }
 
 }  // namespace ql3::pg

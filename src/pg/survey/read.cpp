@@ -22,7 +22,7 @@ survey_batch read_survey_batch(const arguments& given) {
 }
 
 source_reader survey_reader(const arguments& given) {
-  bounded<std::string_view> const kinds{given.kind(survey_kind)};
+  kind_list const kinds{given.kind(survey_kind)};
   return source_reader(sources_of(kinds, granted_kinds(runtime | observer))[0]);
 }
 
