@@ -49,11 +49,9 @@ std::string hint_for(const StoreError& error) {
     case StoreCode::not_ready:
       if ((error.sqlstate() == "3F000" && about_us) ||
           (error.sqlstate() == "42P01" && server.message.find("\"ql3.") != std::string::npos)) {
-        return "CREATE EXTENSION ql3 there, or name another database with --dsn. "
-               "To recover jobs without the extension, run \"ql3 watch\"; the recovery commands "
-               "then "
-               "take the same URL. "
-               "Dispatch cannot use it, because its state directory may be lost. "
+        return "To recover jobs, run \"ql3 watch\" first, with the same URL. "
+               "It needs no extension, but dispatch does: CREATE EXTENSION ql3 there, or name "
+               "another database with --dsn. "
                "If this database was restored from a dump that contained ql3, repeat the restore "
                "instead: "
                "a new extension has no record of earlier dispatches, so they could run again.";

@@ -17,6 +17,8 @@ namespace {
 constexpr Clock::Length sharing_period = std::chrono::seconds(5);
 constexpr Clock::Length sharing_spacing_min = std::chrono::seconds(1);
 
+constexpr Clock::Length first_report_spacing = std::chrono::milliseconds(200);
+
 constexpr const char* read_shared_query =
 #include "cli/watch/bridge/sql/read_shared.sql.inc"
     ;
@@ -108,9 +110,10 @@ void Sharing::exchange_if_due() {
   // A custom probe has new results all the time, and they are large.
   const bool is_checked_again = found.is_surveyed ? found.checked != published_.checked
                                                   : found.checked && !published_.checked;
-  const bool has_news = is_checked_again || found.has_claimed != published_.has_claimed ||
-                        is_readable_ != was_readable_;
-  const Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
+  const bool has_news = is_checked_again || is_readable_ != was_readable_;
+  Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
+  // ql3 doctor may follow the start at once.
+  if (found.has_claimed != published_.has_claimed) pause = first_report_spacing;
   if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();
 }
 

@@ -1,0 +1,38 @@
+-- The limit of a group is known only to the workers, so a group with an active job counts as full.
+-- A dead letter queue often has no worker on purpose.
+-- Section: waiting
+SELECT w.* FROM (SELECT false AS blocked, NULL::text AS group_id, NULL::timestamptz AS paused_on)
+                AS in_older_releases,
+LATERAL (
+  SELECT name::text, count(*), min(greatest(start_after, created_on)) FROM @table@
+   WHERE state < 'active' AND NOT blocked AND start_after <= now()
+     AND name NOT IN (SELECT name FROM @schema@.queue WHERE paused_on IS NOT NULL
+                      UNION SELECT dead_letter FROM @schema@.queue WHERE dead_letter <> name)
+     AND (group_id IS NULL OR (name, group_id) NOT IN (
+            SELECT name, group_id FROM @table@ WHERE state = 'active' AND group_id IS NOT NULL))
+     AND (coalesce(policy, '') NOT IN ('singleton', 'stately', 'key_strict_fifo')
+          OR policy = 'key_strict_fifo' AND state = 'retry'
+          OR (name, coalesce(singleton_key, '')) NOT IN (
+               SELECT name, coalesce(singleton_key, '') FROM @table@
+                WHERE state = 'active' AND policy IN ('singleton', 'stately')
+                   OR state IN ('active', 'retry', 'failed') AND policy = 'key_strict_fifo'))
+   GROUP BY name) AS w
+
+-- Section: taken
+EXISTS (SELECT FROM @table@
+         WHERE state IN ('retry', 'active', 'completed', 'cancelled', 'failed') AND name = w.queue
+           AND started_on > @since@ AND num_nonnulls(started_on) > 0)
+OR EXISTS (SELECT FROM (SELECT NULL::text AS queue, NULL::timestamptz AS started_on) AS none,
+                       LATERAL (SELECT FROM @optional_records@ AS a
+                                 WHERE queue = w.queue AND started_on > @since@) AS recorded)
+
+-- Section: running
+SELECT r.* FROM (SELECT NULL::timestamptz AS heartbeat_on) AS in_older_releases,
+LATERAL (SELECT id::text, false, NULL::text, started_on, heartbeat_on FROM @table@
+          WHERE name = ANY (ARRAY(SELECT name FROM @schema@.queue)) AND id = ANY (@ids@::uuid[])
+            AND state = 'active') AS r
+
+-- Section: unfinished
+SELECT id::text FROM @table@
+ WHERE name = ANY (ARRAY(SELECT name FROM @schema@.queue)) AND id = ANY (@ids@::uuid[])
+   AND state <= 'active'

@@ -1,0 +1,19 @@
+-- Without a client, no process makes scheduled and retryable jobs available.
+-- Section: waiting
+SELECT queue::text, count(*), min(scheduled_at) FROM @table@
+ WHERE state IN ('available', 'retryable', 'scheduled') AND scheduled_at <= now()
+ GROUP BY queue
+HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS paused_at) AS none,
+                               LATERAL (SELECT FROM @optional:river_queue@ AS q
+                                         WHERE name = queue AND paused_at IS NOT NULL) AS paused)
+
+-- Section: taken
+EXISTS (SELECT FROM @table@
+         WHERE state IN ('running', 'available', 'retryable', 'scheduled') AND queue = w.queue
+           AND attempted_at > @since@ AND finalized_at IS NULL)
+OR EXISTS (SELECT FROM @table@
+            WHERE state IN ('completed', 'cancelled', 'discarded') AND finalized_at > @since@
+              AND queue = w.queue AND attempted_at > @since@)
+
+-- Section: unfinished
+SELECT id::text FROM @table@ WHERE id = ANY (@ids@::bigint[]) AND finalized_at IS NULL

@@ -1,0 +1,37 @@
+-- For --table, and for the presets that only declare its options. Their files replace these three.
+-- Define: is_waiting
+(@waiting@)
+
+-- Define: due_at
+(@due@)::timestamptz
+
+-- The queue's own worker, start time and last heartbeat.
+-- Define: own_columns
+NULL::text, NULL::timestamptz, NULL::timestamptz
+
+-- Section: waiting
+SELECT ''::text, count(*), min(@due_at@) FROM @table@ WHERE @is_waiting@ AND @due_at@ <= now()
+
+-- Section: taken
+@noted_take@
+OR (SELECT EXISTS (SELECT FROM @optional_records@ AS a WHERE taken_at > @since@)
+      FROM (SELECT NULL::timestamptz AS taken_at) AS none)
+
+-- A record without holders is that of a requeued job. The same xmin shows that nothing has written
+-- the job since, as a cancellation would. A job that waits properly is left to the other check.
+-- Section: stranded
+SELECT a.id::text, d.died_at
+  FROM @home@.@prefix@_deaths AS d JOIN @home@.@records@ AS a ON a.id::text = d.job_id
+ WHERE a.holders IS NULL AND NOT d.failed AND d.died_at < @since@
+   AND (SELECT j.xmin = a.xmin AND @is_waiting@ IS NOT TRUE FROM @table@ AS j WHERE @matches:j@)
+
+-- Section: running
+SELECT a.id::text, a.taken_at <= @home@.@prefix@_attached_at() OR a.cause = 'unseen', own.*
+  FROM @home@.@records@ AS a,
+       LATERAL (SELECT @own_columns@ FROM @table@ AS j WHERE @matches:j@) AS own
+ WHERE a.id = ANY (@ids@::@id_type@[])
+
+-- Section: unfinished
+SELECT a.id::text FROM @home@.@records@ AS a
+ WHERE a.id = ANY (@ids@::@id_type@[])
+   AND (SELECT a.holders IS NOT NULL OR j.xmin = a.xmin FROM @table@ AS j WHERE @matches:j@)

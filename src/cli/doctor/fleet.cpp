@@ -1,0 +1,105 @@
+#include "cli/doctor/fleet.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "cli/oncall/query.hpp"
+
+namespace ql3::cli::doctor {
+
+namespace {
+
+using inspect::number_of;
+using inspect::text_of;
+
+constexpr std::size_t wrapper_tag_size = 20;
+
+constexpr const char* fleet_query =
+#include "cli/doctor/sql/workers.sql.inc"
+    ;
+
+constexpr const char* no_incarnations =
+    "SELECT now() AS started_at, now() AS renewed_at, now() AS ended_at, interval '0' AS lease,"
+    " '' AS host, 0 AS pid WHERE false";
+constexpr const char* no_takers =
+    "SELECT '' AS id, '' AS role, '' AS client_name, NULL::inet AS client_addr, 0 AS backend,"
+    " '' AS incarnation, '' AS worker, now() AS noted_at WHERE false";
+
+std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& queue) {
+  const bool has_wrappers = reader.has_table(queue, "incarnations");
+  const bool has_takers = reader.has_table(queue, "takers");
+  const std::string taker = has_takers ? inspect::QueueReader::section(queue, "taker") : "";
+  std::string uncovered = queue.installed_revision >= presets::first_revision_with_home
+                              ? "SELECT * FROM @source@"
+                              : "SELECT * FROM @schema@.@view_name@";
+  // The jobs of a wrapper that is known to be dead are about to be requeued.
+  if (has_wrappers) uncovered += " WHERE coalesce(incarnation_state, 'lapsed') = 'lapsed'";
+  return watch::fill_script(
+      fleet_query,
+      {{"incarnations", has_wrappers ? "TABLE @home@.@prefix@_incarnations" : no_incarnations},
+       {"takers", has_takers ? "TABLE @home@.@prefix@_takers" : no_takers},
+       {"taker", taker.empty() ? "worker" : taker},
+       {"uncovered", uncovered}});
+}
+
+Wrapper wrapper_of(const nlohmann::json& row) {
+  const nlohmann::json& whole = row.at("whole");
+  const nlohmann::json& ended = row.at("ended_age");
+  const auto is_set = [&](const char* field) {
+    return whole.contains(field) && whole.at(field) == true;
+  };
+  return {.tag = tag_in(text_of(whole, "id")),
+          .role = text_of(whole, "role"),
+          .host = text_of(whole, "host"),
+          .pid = number_of(whole, "pid").value_or(0),
+          .address = text_of(whole, "client_addr"),
+          .age = row.at("age").get<double>(),
+          .is_live = row.at("is_live") == true,
+          .ended_age = ended.is_number() ? std::optional(ended.get<double>()) : std::nullopt,
+          .is_pooled = is_set("pooled"),
+          .has_seen_tag = is_set("tag_seen"),
+          .lease = is_set("freezes") ? number_of(row, "lease") : std::nullopt,
+          .presume_after = number_of(row, "presume_after"),
+          .has_fast_rule = number_of(whole, "backend").has_value()};
+}
+
+}  // namespace
+
+std::string tag_in(const std::string& name) {
+  return name.starts_with("ql3:") && name.size() >= wrapper_tag_size
+             ? name.substr(0, wrapper_tag_size)
+             : "";
+}
+
+Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
+  const nlohmann::json found = reader.rows(queue, fleet_query_for(reader, queue)).at(0);
+  Fleet fleet;
+  for (const nlohmann::json& row : found.at("wrappers")) fleet.wrappers.push_back(wrapper_of(row));
+  for (const nlohmann::json& row : found.at("takers")) {
+    fleet.takers.push_back({text_of(row, "role"), text_of(row, "client_name"),
+                            text_of(row, "address"), number_of(row, "backend").value_or(0),
+                            !text_of(row, "incarnation").empty(), text_of(row, "worker"),
+                            row.at("age").get<double>()});
+  }
+  for (const nlohmann::json& row : found.at("running")) {
+    const std::string identity = text_of(row, "identity");
+    fleet.running.push_back(
+        {identity.empty() ? "{}" : identity, number_of(row, "jobs").value_or(0)});
+  }
+  return fleet;
+}
+
+std::vector<Session> read_sessions(Connection& connection) {
+  const Result rows = watch::query_pinned(connection, R"(
+      SELECT pid, usename, application_name, nullif(datname, current_database()),
+             (1000 * date_part('epoch', now() - backend_start))::bigint
+        FROM pg_stat_activity WHERE usename IS NOT NULL AND datname IS NOT NULL)");
+  std::vector<Session> sessions;
+  for (int at = 0; at < rows.rows(); ++at) {
+    const oncall::Row row(rows, at);
+    sessions.push_back({row.number(0), row[1], row[2], row[3], std::nullopt});
+    if (row.has(4)) sessions.back().age = static_cast<double>(row.number(4)) / 1000;
+  }
+  return sessions;
+}
+
+}  // namespace ql3::cli::doctor

@@ -1,0 +1,70 @@
+// The workers of one queue, as its database shows them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/inspect/reader.hpp"
+#include "cli/oncall/wording.hpp"
+
+namespace ql3::cli::doctor {
+
+// Ages and durations are in seconds.
+struct Wrapper {
+  std::string tag;
+  std::string role;
+  std::string host;
+  std::int64_t pid = 0;
+  std::string address;
+  double age = 0;
+  bool is_live = false;
+  std::optional<double> ended_age;
+  bool is_pooled = false;
+  bool has_seen_tag = false;
+  oncall::Seconds lease;          // if it freezes its worker
+  oncall::Seconds presume_after;  // with --presume-dead
+  bool has_fast_rule = false;
+};
+
+struct Session {
+  std::int64_t pid = 0;
+  std::string role;
+  std::string name;
+  std::string other_database;  // empty in the queue's
+  std::optional<double> age;   // hidden from other roles
+};
+
+// A session that has taken a job.
+struct Taker {
+  std::string role;
+  std::string name;
+  std::string address;
+  std::int64_t backend = 0;
+  bool has_incarnation = false;
+  std::string worker;  // as the queue names it
+  double age = 0;      // of its first take
+};
+
+// The running jobs of one worker without a live wrapper.
+struct UncoveredJobs {
+  std::string identity;  // JSON
+  std::int64_t jobs = 0;
+};
+
+struct Fleet {
+  std::vector<Wrapper> wrappers;
+  std::vector<Taker> takers;  // newest first
+  std::vector<UncoveredJobs> running;
+};
+
+inline constexpr std::int64_t uncovered_jobs_max = 10'000;
+
+// The tag with which a session's name begins, or an empty string.
+std::string tag_in(const std::string& name);
+
+// Both throw StoreError.
+Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue);
+std::vector<Session> read_sessions(Connection& connection);
+
+}  // namespace ql3::cli::doctor

@@ -1,0 +1,123 @@
+#include "cli/doctor/supervision.hpp"
+
+#include <fmt/format.h>
+
+#include "cli/control/registration.hpp"
+#include "cli/control/script.hpp"
+#include "cli/presets/registration.hpp"
+#include "client/store_error.hpp"
+#include "client/worker/names.hpp"
+
+namespace ql3::cli::doctor {
+
+namespace {
+
+using oncall::age_of;
+using oncall::fetch;
+using oncall::Row;
+
+void add_verdict(Supervision& supervision, const std::string& identity, const std::string& state,
+                 const std::string& reason) {
+  supervision.verdicts.push_back(
+      {oncall::label_worker(identity), state == "alive" || state == "dead", reason});
+  supervision.has_pod_probe |= reason.starts_with("pod ");
+}
+
+void read_supervisors(Connection& connection, std::map<std::string, Supervision>& kinds) {
+  for (const Row& row : fetch(connection,
+                              "SELECT kind, paused, unreadable FROM ql3.ql3_job_groups()"
+                              " WHERE state IS NULL")) {
+    kinds[row[0]].is_paused = row.has(1);
+    kinds[row[0]].unreadable = row[2];
+  }
+  for (const Row& row : fetch(connection, "SELECT kind, owner, probe, " + age_of("seen_at") +
+                                              " FROM ql3.supervisors WHERE running"
+                                              " AND kind <> 'dispatch' ORDER BY seen_at")) {
+    if (!kinds.contains(row[0])) continue;
+    Supervision& kind = kinds[row[0]];
+    kind.seen = row.age(3);
+    const std::string probe = row[2];
+    const bool sees_processes = probe.find("process:") != std::string::npos;
+    kind.has_pod_probe |= probe.starts_with("kubernetes:");
+    kind.has_custom_probe |= !sees_processes && !probe.starts_with("kubernetes:");
+    // The default name of a supervisor begins with its host.
+    if (sees_processes) {
+      kind.hosts.insert(short_host(normalized_host(row[1].substr(0, row[1].find(':')))));
+    }
+  }
+  for (const Row& row :
+       fetch(connection, "SELECT kind, worker, state, reason FROM ql3.workers WHERE fresh")) {
+    if (kinds.contains(row[0])) add_verdict(kinds[row[0]], row[1], row[2], row[3]);
+  }
+}
+
+// Watchers of version 1.1.0 publish only their presence.
+constexpr const char* watcher_facts_query = R"(
+WITH present AS (SELECT * FROM @home@.ql3_watch_presence WHERE kind = @kind@),
+reports AS (@reports@)
+SELECT 'seen', floor(date_part('epoch', now() - max(seen_at)))::text, NULL, NULL FROM reports
+UNION ALL
+SELECT 'paused', NULL, NULL, NULL FROM @home@.ql3_watch_holds WHERE kind = @kind@ AND id = ''
+UNION ALL
+SELECT 'custom', NULL, NULL, NULL FROM reports WHERE jsonb_typeof(results) = 'object'
+UNION ALL
+SELECT 'host', substr(name, 6), NULL, NULL FROM @home@.ql3_watch_sightings
+ WHERE kind = @kind@ AND starts_with(name, 'host:')
+   AND starts_with(place, (SELECT max(place) FROM present
+                            WHERE seen_at > now() - interval '20 s'
+                              AND starts_with(ql3_watch_sightings.place, present.place)))
+UNION ALL
+SELECT 'worker', result ->> 0, result ->> 1, result ->> 2
+  FROM reports, jsonb_array_elements(CASE WHEN jsonb_typeof(results) = 'array' THEN results END)
+                AS result
+ WHERE seen_at > now() - interval '20 s')";
+
+Supervision read_watchers(Connection& connection, const watch::SourceName& source) {
+  const std::string kind = fmt::format("'{}'", source.kind);
+  const std::string reports =
+      source.is_shared()
+          ? fmt::format(
+                "SELECT seen_at, results FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped",
+                source.schema, kind)
+          : "SELECT seen_at, NULL::jsonb AS results FROM present";
+  const Result rows = watch::query_pinned(
+      connection,
+      watch::set_local_role(source.owner) +
+          watch::fill_script(watcher_facts_query,
+                             {{"home", source.schema}, {"kind", kind}, {"reports", reports}}));
+  Supervision supervision;
+  for (int at = 0; at < rows.rows(); ++at) {
+    const Row row(rows, at);
+    const std::string fact = row[0];
+    if (fact == "seen") supervision.seen = row.age(1);
+    if (fact == "paused") supervision.is_paused = true;
+    if (fact == "custom") supervision.has_custom_probe = true;
+    if (fact == "host") supervision.hosts.insert(row[1]);
+    if (fact == "worker") add_verdict(supervision, row[1], row[2], row[3]);
+  }
+  return supervision;
+}
+
+}  // namespace
+
+std::map<std::string, Supervision> read_supervision(Connection& connection) {
+  std::map<std::string, Supervision> kinds;
+  const bool has_extension = presets::has_extension(connection);
+  if (has_extension) read_supervisors(connection, kinds);
+  std::vector<std::string> obstacles;
+  // A watcher may go on without the extension, if that was installed later.
+  for (const watch::SourceName& source : watch::registered_sources(connection, &obstacles)) {
+    if (kinds[source.kind].seen) continue;
+    if (source.is_damaged) {
+      kinds[source.kind].unreadable = "one of the tables ql3_watch_* is missing";
+    } else {
+      kinds[source.kind] = read_watchers(connection, source);
+    }
+  }
+  if (!has_extension && !obstacles.empty() && kinds.empty()) {
+    throw StoreError("42501", {obstacles.front(), "", ""});
+  }
+  return kinds;
+}
+
+}  // namespace ql3::cli::doctor

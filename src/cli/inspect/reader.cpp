@@ -1,0 +1,189 @@
+#include "cli/inspect/reader.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/control/privileges.hpp"
+#include "cli/presets/preset_files.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/registration.hpp"
+#include "cli/presets/script.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::inspect {
+
+namespace {
+
+constexpr Clock::Length inspection_limit = std::chrono::seconds(12);
+constexpr Clock::Length detection_age_max = std::chrono::seconds(30);
+constexpr std::string_view raised_result_state = "01Q04";
+
+// A read must not wait behind a migration. With row_security off, a policy that could hide jobs
+// raises an error instead. A table's options need the search path of its transition.
+constexpr const char* inspection_settings =
+    "SET LOCAL lock_timeout = '2s'; SET LOCAL statement_timeout = '10s'; SET LOCAL jit = off;"
+    "SET LOCAL row_security = off; SET LOCAL max_parallel_workers_per_gather = 0;";
+
+using InspectionSections = std::map<std::string, std::string>;
+
+// A definition is stored under its placeholder.
+void add_inspection_file(const std::string& preset, InspectionSections& sections) {
+  static const std::vector<std::string> files = presets::preset_files();
+  const std::string file = fmt::format("inspect/{}.sql", preset);
+  if (std::ranges::find(files, file) == files.end()) return;
+  constexpr std::string_view section = "-- Section: ";
+  constexpr std::string_view definition = "-- Define: ";
+  std::istringstream lines(presets::read_preset_file(file));
+  std::string current;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with(section) || line.starts_with(definition)) {
+      current = line.starts_with(section) ? line.substr(section.size())
+                                          : "@" + line.substr(definition.size()) + "@";
+      sections[current].clear();
+    } else if (!line.empty() && !line.starts_with("--")) {
+      sections[current] += line + "\n";
+    }
+  }
+}
+
+std::string qualified_table(const std::string& schema, const std::string& name) {
+  return presets::sql_identifier(schema) + "." + presets::sql_identifier(name);
+}
+
+}  // namespace
+
+QueueReader::QueueReader(ConnectionOptions options)
+    : connection_(collecting_results(std::move(options))) {}
+
+ConnectionOptions QueueReader::collecting_results(ConnectionOptions options) {
+  options.on_notice = [this](std::string_view state, std::string_view message) {
+    if (state == raised_result_state) raised_result_ = message;
+  };
+  return options;
+}
+
+std::vector<presets::Queue> QueueReader::queues() {
+  if (BootClock::now() < expires_) return queues_;
+  queues_ = presets::detect_queues(connection_);
+  std::erase_if(queues_, [](const presets::Queue& queue) {
+    return queue.installed_revision == 0 && !queue.has_columns;
+  });
+  obstacles_.clear();
+  expires_ = BootClock::now() + detection_age_max;
+  return queues_;
+}
+
+bool QueueReader::owns_table(const presets::Queue& queue, const std::string& schema,
+                             const std::string& name) {
+  const Parameter parameters[] = {schema, name, queue.owner};
+  return connection_
+             .query(
+                 "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n"
+                 " WHERE n.oid = c.relnamespace AND n.nspname = $1::name AND c.relname = $2::name"
+                 " AND c.relkind IN ('r', 'p') AND pg_catalog.pg_get_userbyid(relowner) = $3::name",
+                 parameters, inspection_limit)
+             .rows() > 0;
+}
+
+bool QueueReader::has_table(const presets::Queue& queue, const std::string& suffix) {
+  return queue.installed_revision != 0 &&
+         owns_table(queue, queue.home(), queue.preset.prefix() + "_" + suffix);
+}
+
+std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {
+  InspectionSections sections;
+  if (queue.preset.declared) add_inspection_file(presets::custom_table_preset, sections);
+  if (queue.preset.name != presets::custom_table_preset) {
+    InspectionSections own;
+    add_inspection_file(queue.preset.name, own);
+    if (queue.settings.table && !queue.settings.table->options.waiting.empty()) {
+      own.erase("@is_waiting@");
+      own.erase("@due_at@");
+    }
+    own.merge(sections);
+    sections = std::move(own);
+  }
+  std::string text = sections[name];
+  for (const auto& [placeholder, definition] : sections) {
+    if (placeholder.starts_with('@')) presets::replace_in_template(text, placeholder, definition);
+  }
+  return text;
+}
+
+// A missing table becomes one without rows or columns. The query supplies the columns from an
+// outer level, as it does for those that only some releases of a queue have.
+void QueueReader::add_optional_tables(const presets::Queue& queue, const std::string& query,
+                                      watch::ScriptValues& values) {
+  const auto table_or_none = [&](const std::string& schema, const std::string& name) {
+    return owns_table(queue, schema, name) ? qualified_table(schema, name) : "(SELECT WHERE false)";
+  };
+  constexpr std::string_view mark = "@optional:";
+  for (auto at = query.find(mark); at != std::string::npos; at = query.find(mark, at + 1)) {
+    const std::string name = query.substr(at + 1, query.find('@', at + 1) - at - 1);
+    values[name] = table_or_none(queue.schema, name.substr(mark.size() - 1));
+  }
+  if (query.find("@optional_records@") != std::string::npos) {
+    values["optional_records"] = table_or_none(queue.home(), queue.preset.records);
+  }
+}
+
+// Reading a table can run its owner's code. A login with more privileges than the owner is safe
+// only inside the extension's ql3_run_as_owner(), which returns nothing, so a notice does that.
+std::string QueueReader::evaluate(const presets::Queue& queue, const std::string& query,
+                                  const watch::ScriptValues& values) {
+  if (!obstacles_.contains(queue.owner)) {
+    obstacles_[queue.owner] = watch::login_obstacle(connection_, queue.owner);
+  }
+  const std::string& obstacle = obstacles_[queue.owner];
+  const std::string settings =
+      fmt::format("{} SET LOCAL search_path = {};", inspection_settings,
+                  queue.settings.table ? "@search_path@" : "pg_catalog, pg_temp");
+  if (obstacle.empty()) {
+    const std::string script = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY;" +
+                               watch::set_local_role(queue.owner) +
+                               watch::fill_script(presets::render(queue, settings + query), values);
+    return std::string(connection_.query_script(script, inspection_limit).text(0, 0));
+  }
+  if (!presets::has_extension(connection_)) throw StoreError("42501", {obstacle, "", ""});
+  const std::string body =
+      fmt::format("{} DO $$ BEGIN RAISE INFO USING ERRCODE = '{}', MESSAGE = ({}); END $$;\n",
+                  settings, raised_result_state, query);
+  connection_.run(
+      watch::fill_script(presets::trial_script(queue, presets::RunAs::extension, body), values),
+      inspection_limit);
+  return std::exchange(raised_result_, {});
+}
+
+nlohmann::json QueueReader::rows(const presets::Queue& queue, const std::string& query,
+                                 watch::ScriptValues values) {
+  if (queue.owner.empty()) throw StoreError("55000", {"the job table no longer exists", "", ""});
+  add_optional_tables(queue, query, values);
+  const std::string text = evaluate(
+      queue,
+      fmt::format("SELECT coalesce(json_agg(ql3_row), '[]')::text FROM ({}) AS ql3_row", query),
+      values);
+  nlohmann::json found = nlohmann::json::parse(text, nullptr, false);
+  if (!found.is_array()) throw StoreError(StoreCode::malformed, "the queue's rows are not JSON");
+  return found;
+}
+
+std::string text_of(const nlohmann::json& row, const char* field) {
+  const auto found = row.find(field);
+  return found != row.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+std::optional<std::int64_t> number_of(const nlohmann::json& row, const char* field) {
+  const auto found = row.find(field);
+  if (found == row.end() || !found->is_number()) return std::nullopt;
+  return static_cast<std::int64_t>(found->get<double>());
+}
+
+std::string seconds_since(const std::string& time) {
+  return fmt::format("CASE WHEN isfinite({0}) THEN date_part('epoch', now() - {0}) END", time);
+}
+
+}  // namespace ql3::cli::inspect

@@ -1,0 +1,60 @@
+// Reads a queue's own tables, with or without the extension, and changes nothing. This folder has
+// what a source does not list, such as waiting jobs. The queries are in queues/inspect.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "cli/control/script.hpp"
+#include "cli/presets/queue.hpp"
+
+namespace ql3::cli::inspect {
+
+// Every call throws StoreError. Thread rule: one thread at a time.
+class QueueReader {
+ public:
+  explicit QueueReader(ConnectionOptions options);
+
+  Connection& connection() { return connection_; }
+
+  // The queues that are set up or could be. They are detected again after half a minute.
+  std::vector<presets::Queue> queues();
+
+  // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
+  bool has_table(const presets::Queue& queue, const std::string& suffix);
+
+  // A section of the preset's file in queues/inspect; empty if there is none.
+  static std::string section(const presets::Queue& queue, const std::string& name);
+
+  // Runs a query as the owner of the queue's table, and returns a JSON array of objects. The query
+  // may use the placeholders of presets and of queues/README.md, and `values`.
+  nlohmann::json rows(const presets::Queue& queue, const std::string& query,
+                      watch::ScriptValues values = {});
+
+ private:
+  ConnectionOptions collecting_results(ConnectionOptions options);
+  bool owns_table(const presets::Queue& queue, const std::string& schema, const std::string& name);
+  void add_optional_tables(const presets::Queue& queue, const std::string& query,
+                           watch::ScriptValues& values);
+  std::string evaluate(const presets::Queue& queue, const std::string& query,
+                       const watch::ScriptValues& values);
+
+  std::string raised_result_;
+  Connection connection_;
+  std::vector<presets::Queue> queues_;
+  std::map<std::string, std::string> obstacles_;  // by owner
+  Clock::Time expires_;
+};
+
+// The text of a field of a row; empty for NULL or an absent field.
+std::string text_of(const nlohmann::json& row, const char* field);
+// Likewise, rounded down to a whole number.
+std::optional<std::int64_t> number_of(const nlohmann::json& row, const char* field);
+
+// SQL for the seconds since a time; NULL if that is infinite.
+std::string seconds_since(const std::string& time);
+
+}  // namespace ql3::cli::inspect

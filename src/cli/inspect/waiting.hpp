@@ -1,0 +1,33 @@
+// Jobs that are due, and that no worker has taken yet.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::inspect {
+
+struct WaitingGroup {
+  std::string name;  // of a queue within the kind, or of the oldest job; may be empty
+  std::int64_t jobs = 0;
+  std::int64_t oldest_wait = 0;  // in seconds
+};
+
+struct Waiting {
+  bool is_defined = false;  // false for a table without --waiting
+  std::int64_t limit = 0;   // in seconds
+  WaitingGroup all;
+  // The queues in which a job has waited for the limit, and none was taken in that time.
+  std::vector<WaitingGroup> stalled;
+  // Requeued jobs that have not started again within the limit, although they do not wait in line.
+  WaitingGroup stranded;
+};
+
+// Without `max_wait`, in seconds, it only counts. Throws StoreError.
+Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
+                     std::optional<std::int64_t> max_wait);
+
+}  // namespace ql3::cli::inspect
