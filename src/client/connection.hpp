@@ -86,6 +86,13 @@ class QL3_API Connection {
 
   void drop() noexcept;
 
+  // This end of the open connection: its TCP port, or else the path of the server's Unix socket.
+  struct Endpoint {
+    int local_port = 0;
+    std::string socket_file;
+  };
+  Endpoint endpoint() const;
+
  private:
   void open(Clock::Time until, Clock::Length limit);
   void connect(Clock::Length limit);

@@ -28,6 +28,7 @@
 #include "cli/supervise/service_manager.hpp"
 #include "cli/supervise/supervise.hpp"
 #include "core/limits.hpp"
+#include "client/database/abandoned_statement.hpp"
 
 namespace ql3::cli {
 
@@ -160,6 +161,7 @@ std::string address_fault(const std::string& text) {
 }  // namespace
 
 int supervise(const SuperviseOptions& given, const CellStores& stores) {
+  cancel_abandoned_statements();
   SuperviseOptions options = given;
   options.instance = default_owner();
   if (options.owner) {

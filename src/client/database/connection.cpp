@@ -7,9 +7,12 @@
 #include <vector>
 
 #include <libpq-fe.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 
+#include "client/database/abandoned_statement.hpp"
 #include "client/database/libpq_connect.hpp"
 #include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
@@ -118,6 +121,17 @@ Connection::~Connection() = default;
 
 void Connection::drop() noexcept { link_.reset(); }
 
+Connection::Endpoint Connection::endpoint() const {
+  sockaddr_in6 own{};  // the port has the same place in an IPv4 address
+  socklen_t size = sizeof own;
+  if (!link_ ||
+      getsockname(PQsocket(link_->connection), reinterpret_cast<sockaddr*>(&own), &size) != 0) {
+    return {};
+  }
+  if (own.sin6_family != AF_UNIX) return {ntohs(own.sin6_port), {}};
+  return {0, std::string(PQhost(link_->connection)) + "/.s.PGSQL." + PQport(link_->connection)};
+}
+
 void Connection::connect(Clock::Length limit) {
   link_ = std::make_unique<Link>(open_libpq(options_, limit, "UTF8"));
 }
@@ -158,7 +172,10 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
   std::shared_ptr<void> answer;
   for (;;) {
     while (PQisBusy(connection) != 0) {
-      if (!link_->wait(POLLIN, until)) throw lost(silent);
+      if (!link_->wait(POLLIN, until)) {
+        end_abandoned_statement(connection);
+        throw lost(silent);
+      }
       if (PQconsumeInput(connection) == 0 && PQisBusy(connection) != 0) throw lost(broken);
     }
     PGresult* const next = PQgetResult(connection);

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "client/database/abandoned_statement.hpp"
 #include "client/database/login_observer.hpp"
 #include "client/database/server_certificate.hpp"
 #include "client/database/system_roots.hpp"
@@ -174,6 +175,10 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
         if (!tell || state == nullptr || message == nullptr) return;
         // A role's client_min_messages may ask for what only a developer of the server reads.
         if (severity != nullptr && severity[0] == 'D') return;
+        const char* function = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+        if (function != nullptr && std::string_view(function) == "SyncRepWaitForLSN") {
+          message = standby_wait_ended;
+        }
         try {
           tell(state, message);
         } catch (...) {
