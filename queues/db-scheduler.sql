@@ -15,7 +15,7 @@
 -- Type: task_name
 
 -- Section: notes
--- Worker identity: ql3 run --no-freeze --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
+-- Worker identity: ql3 run --presume-dead 60s --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
 -- JDBC takes the tag only from its URL, so name the variable that holds it.
 -- Timeout: db-scheduler still restarts a live execution that misses its heartbeats.
 -- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one

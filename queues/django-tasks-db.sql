@@ -14,6 +14,6 @@
 -- Type: task_path
 
 -- Section: notes
--- Worker identity: ql3 run --no-freeze -- python manage.py db_worker --no-reload
+-- Worker identity: ql3 run --presume-dead 60s -- python manage.py db_worker --no-reload
 -- Limitation: the library never runs a task twice, but ql3 does after a death. Tasks must be safe
 -- to repeat. When ql3 fails a task, the signal task_finished is not sent.

@@ -15,7 +15,7 @@
 -- Index: ql3_locked (locked_at, id) WHERE locked_at IS NOT NULL
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or add this option to
+-- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or add this option to
 -- run() or runOnce(). It needs { EventEmitter } from "node:events" and os from "node:os".
 --   events: new EventEmitter().on("worker:create", ({ ctx, worker: { workerPool, workerId } }) =>
 --     workerPool._withPgClient((client) => client.query(
@@ -187,6 +187,7 @@ DECLARE
   death record;
   fate text;
 BEGIN
+  @check_presumption@;
   SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
          job_queue_id::bigint, locked_by::text
     INTO job
@@ -227,6 +228,7 @@ BEGIN
   fate := CASE WHEN death.failed THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

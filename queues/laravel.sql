@@ -13,7 +13,7 @@
 -- Type: payload::json ->> 'displayName'
 
 -- Section: notes
--- Worker identity: ql3 run --no-freeze -- php artisan queue:work --tries=3
+-- Worker identity: ql3 run --presume-dead 60s -- php artisan queue:work --tries=3
 -- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Raise it above your longest
 -- job.

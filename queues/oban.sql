@@ -21,9 +21,8 @@
 --   config :my_app, Oban, node: "#{elem(:inet.gethostname(), 1)}:#{System.pid()}"
 -- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
 -- such process, and requeue a live job. Use that form for nothing else.
--- Or start each node with "ql3 run --no-freeze -- COMMAND", and pass its tag to the repo:
+-- Or start each node with "ql3 run --presume-dead 60s -- COMMAND", and pass its tag to the repo:
 --   parameters: [application_name: System.get_env("PGAPPNAME", "")]
--- Omit --no-freeze only if the node serves no requests: a database outage freezes it.
 -- Timeout: the Lifeline plugin, if enabled, still restarts a live job after rescue_after (1 hour).
 -- Raise it above your longest job.
 -- Limitation: SQL cannot call a worker's backoff/1. A job is requeued immediately after its first
@@ -116,6 +115,7 @@ DECLARE
   exponent integer;
   fate text;
 BEGIN
+  @check_presumption@;
   UPDATE @table@
      SET errors = array_append(errors, jsonb_build_object(
            'at', now(), 'attempt', attempt, 'error', concat('worker died: ', evidence)))
@@ -153,6 +153,7 @@ BEGIN
   fate := CASE WHEN death.failed THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

@@ -22,7 +22,7 @@
 -- Worker identity: pg-boss 12.36 and later records it, if you leave application_name unset. With an
 -- older release, or with your own pool (option `db`), give pg-boss or that pool this option:
 --   application_name: `${os.hostname()}:${process.pid}`
--- Or start each worker with "ql3 run --no-freeze --tag-url DATABASE_URL -- COMMAND".
+-- Or start each worker with "ql3 run --presume-dead 60s --tag-url DATABASE_URL -- COMMAND".
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
 -- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after
@@ -245,6 +245,7 @@ DECLARE
   retry_at timestamptz := now();
   fate text;
 BEGIN
+  @check_presumption@;
   SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean,
          retry_delay::integer, retry_delay_max::integer, heartbeat_on::timestamptz,
          keep_until::timestamptz, start_after::timestamptz
@@ -296,6 +297,7 @@ BEGIN
         PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, true);
       END IF;
       fate := CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END;
+      @forfeit@;
       @report_fate@;
       RETURN true;
     EXCEPTION WHEN unique_violation THEN
@@ -313,6 +315,7 @@ BEGIN
   PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
   PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, false);
   fate := 'failed';
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

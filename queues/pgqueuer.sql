@@ -16,7 +16,7 @@
 -- Type: entrypoint
 
 -- Section: notes
--- Worker identity: ql3 run --no-freeze --tag-url DATABASE_URL -- pgq run app:main
+-- Worker identity: ql3 run --presume-dead 60s --tag-url DATABASE_URL -- pgq run app:main
 -- asyncpg takes the tag only from its URL, so name the variable that holds it.
 -- Timeout: pgqueuer still restarts a live job whose heartbeat stalls for heartbeat_timeout (30 s).
 -- Raise it if a job can block the event loop.

@@ -14,7 +14,7 @@
 -- Retired: ql3_procrastinate_attempts_taken_at
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or name its connections
+-- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its connections
 -- HOST:PID:
 --   PsycopgConnector(kwargs={"application_name": f"{socket.gethostname()}:{os.getpid()}"})
 -- Build the name in the worker's process, after any fork. PostgreSQL cuts it at 63 bytes, so a host
@@ -163,6 +163,7 @@ DECLARE
   wake_up text;
   fate text;
 BEGIN
+  @check_presumption@;
   SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text,
          abort_requested::boolean
     INTO job
@@ -219,6 +220,7 @@ BEGIN
   fate := CASE WHEN must_fail THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

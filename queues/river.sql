@@ -15,8 +15,8 @@
 -- Retired: ql3_river_running ql3_river_finished
 
 -- Section: notes
--- Worker identity: start each worker with "ql3 run --no-freeze -- COMMAND", or name its client
--- HOST:PID. Omit --no-freeze only if the process serves no requests: a database outage freezes it.
+-- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
+-- HOST:PID.
 -- In Kubernetes, River's default client ID is enough.
 --   host, _ := os.Hostname()
 --   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
@@ -121,6 +121,7 @@ DECLARE
   death @home@.@prefix@_deaths;
   fate text;
 BEGIN
+  @check_presumption@;
   SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
          scheduled_at::timestamptz, finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
     INTO job
@@ -186,6 +187,7 @@ BEGIN
             WHEN 'retryable' THEN 'delayed'
             WHEN 'cancelled' THEN 'cancelled'
             ELSE 'failed' END;
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

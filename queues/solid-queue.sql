@@ -166,6 +166,7 @@ DECLARE
   app_now timestamp;
   fate text;
 BEGIN
+  @check_presumption@;
   stop := @stop_effect@;
   DELETE FROM @table@ AS c
    WHERE c.job_id = judged_id::bigint AND c.id = judged_run::bigint
@@ -183,6 +184,7 @@ BEGIN
   fate := CASE WHEN death.failed THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;
+  @forfeit@;
   @report_fate@;
   IF stop IS NOT NULL OR death.failed THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);

@@ -84,6 +84,31 @@ a.incarnation,
 -- Define: stop_is_futile
 false
 
+-- For a row of the incarnations. The view incarnation_states has the same condition, and its reason.
+-- Define: is_presumed
+(presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time()))
+
+-- See source.sql. `job` has the columns id and incarnation.
+-- Define: is_sole_holder
+true
+
+-- The incarnations that may be executing the job judged_id, of which the source names attempt.holder.
+-- Define: attempt_holders
+ARRAY[attempt.holder]
+
+-- The first and the last step of a transition; see presume.sql.
+-- Define: check_presumption
+IF evidence ->> 'ended' = 'presumed' THEN
+    IF NOT @home@.@prefix@_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+      RETURN false;
+    END IF;
+  END IF
+
+-- Define: forfeit
+IF evidence ->> 'ended' = 'presumed' THEN
+    PERFORM @home@.@prefix@_presumption_used();
+  END IF
+
 -- For a transition; see stops.sql. Without a recent stop, only the first job of a batch makes a call.
 -- Define: stop_effect
 CASE WHEN current_setting('@cache@_stops', true) IS DISTINCT FROM 'none'

@@ -35,6 +35,20 @@ BEGIN
   END IF;
 END $ql3$;
 
+-- For "ql3 run --presume-dead", which needs presume.sql too.
+ALTER TABLE @schema@.@prefix@_incarnations
+  ADD COLUMN IF NOT EXISTS presume_after interval,     -- NULL: never presumed dead
+  ADD COLUMN IF NOT EXISTS backend       integer,      -- the wrapper's session, if its end is a sign
+  ADD COLUMN IF NOT EXISTS tag_seen      boolean NOT NULL DEFAULT false,  -- on a session or a job
+  ADD COLUMN IF NOT EXISTS away_since    timestamptz,  -- the last gap in its renewals
+  ADD COLUMN IF NOT EXISTS returned_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS heard_at      timestamptz,  -- the last sign of life, or excuse, since then
+  ADD COLUMN IF NOT EXISTS closed_at     timestamptz,  -- since when it has had no session
+  ADD COLUMN IF NOT EXISTS presumed_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS presumed_on   timestamptz,  -- the start of the server at that time
+  ADD COLUMN IF NOT EXISTS presumed_by   text,         -- the rule
+  ADD COLUMN IF NOT EXISTS forfeited     boolean NOT NULL DEFAULT false;  -- a job was requeued
+
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
 CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_guard() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
@@ -57,17 +71,23 @@ CREATE INDEX IF NOT EXISTS @prefix@_incarnations_leased
 CREATE INDEX IF NOT EXISTS @prefix@_incarnations_ended
   ON @schema@.@prefix@_incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
 
--- The source view joins this. Only a released incarnation is evidence of death.
+-- The source view joins this. Only a released incarnation is evidence of death. A presumption is not:
+-- it can be revoked, and covers only the jobs that were taken before it. A failover can keep it and
+-- lose the renewal that revoked it, so until it is used, it counts only on the server that made it.
 CREATE OR REPLACE VIEW @schema@.@prefix@_incarnation_states AS
 SELECT id AS incarnation,
        CASE WHEN released_at IS NOT NULL THEN how
+            WHEN ended_at IS NULL AND p.is_presumed THEN 'presumed'
             WHEN ended_at IS NULL AND renewed_at + lease >= statement_timestamp() THEN 'running'
             ELSE 'lapsed'
        END AS incarnation_state,
        wait_status AS incarnation_status,
-       ended_at AS incarnation_ended_at,
+       coalesce(ended_at, CASE WHEN p.is_presumed THEN presumed_at END) AS incarnation_ended_at,
        host AS incarnation_host
-  FROM @schema@.@prefix@_incarnations;
+  FROM @schema@.@prefix@_incarnations,
+       LATERAL (SELECT presumed_at IS NOT NULL
+                       AND (forfeited OR presumed_on = pg_catalog.pg_postmaster_start_time()))
+         AS p (is_presumed);
 
 -- Default privileges open neither, and no grant lets one role write another's rows.
 DO $ql3$
@@ -308,17 +328,26 @@ BEGIN
 END $ql3$;
 
 -- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
--- again if it is still alive. Nor does a lease whose role has no wrapper left.
+-- again if it is still alive. Nor does a lease whose role has no wrapper left. A forfeited wrapper
+-- must find its row, because it has a worker to kill.
 CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_prune() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  old_rows constant text[] := ARRAY(
+    SELECT id FROM @schema@.@prefix@_incarnations
+     WHERE released_at < now() - interval '2 hours'
+        OR NOT freezes AND NOT forfeited AND renewed_at < now() - interval '2 hours'
+        OR renewed_at < now() - interval '7 days');
 BEGIN
+  IF old_rows = '{}' THEN
+    RETURN;  -- without reading the running jobs
+  END IF;
   DELETE FROM @schema@.@prefix@_incarnations
    WHERE id = ANY (ARRAY(
            SELECT i.id FROM @schema@.@prefix@_incarnations AS i
-            WHERE (i.released_at < now() - interval '2 hours'
-                   OR NOT i.freezes AND i.renewed_at < now() - interval '2 hours'
-                   OR i.renewed_at < now() - interval '7 days')
+            WHERE i.id = ANY (old_rows)
+              AND (i.released_at IS NOT NULL OR i.renewed_at < now() - interval '2 hours')
               AND i.id NOT IN (SELECT job.incarnation FROM @source@ AS job
                                 WHERE job.incarnation IS NOT NULL)
             LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));

@@ -25,6 +25,19 @@ LANGUAGE sql STABLE AS $$
 @running@
 $$;
 
+-- Include: presume
+
+-- Whether the end of a wrapper's container would show that this job of it can be requeued.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_sole_holder(job_id anyelement, worker text)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT @is_sole_holder@ FROM (SELECT job_id, worker) AS job (id, incarnation));
+END $$;
+
 CREATE OR REPLACE VIEW @source@ AS
-SELECT * FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
+SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
+               THEN @home@.@prefix@_silence(incarnation, incarnation_state,
+                                            @home@.@prefix@_is_sole_holder(id, incarnation))
+          END AS incarnation_silence
+  FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
  WHERE (SELECT @home@.@prefix@_intact(false));

@@ -9,7 +9,7 @@
 -- Max-deaths: 5
 
 -- Section: notes
--- Start each worker with "ql3 run --no-freeze -- COMMAND". Wrap only the process that executes jobs.
+-- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
 -- Limitation: a job that is handed to another process without a write to its row can be requeued
 -- while it runs, because ql3 sees only the process that marked it as running. If your jobs are
 -- handed on, let the executor write a column, and add it to --running: AND worker_id IS NOT NULL.
@@ -205,7 +205,7 @@ SELECT a.id,
                     ) AS r (is_current, place)
  CROSS JOIN LATERAL (SELECT a.holders[r.place], a.written_at[r.place]) AS h (holder, written_at)
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = h.holder
- CROSS JOIN LATERAL (SELECT i.incarnation_state IN ('exited', 'expired')
+ CROSS JOIN LATERAL (SELECT i.incarnation_state IN ('exited', 'expired', 'presumed')
                             AND h.written_at <= i.incarnation_ended_at) AS s (is_dead)
  CROSS JOIN LATERAL (SELECT CASE
          WHEN NOT r.is_current THEN 'unseen'
@@ -214,8 +214,7 @@ SELECT a.id,
          WHEN NOT coalesce(@takers_finish@, i.incarnation_status IS DISTINCT FROM 0) THEN 'handoff'
          WHEN NOT @can_fail@ AND a.deaths + 1 >= @max_deaths@ THEN 'crash loop' END) AS d (doubt)
  WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
-    OR a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
-       <= statement_timestamp()
+    OR @retry_at@ <= statement_timestamp()
 
 -- Define: stop_is_futile
 @takers_finish@ IS FALSE OR EXISTS (
@@ -223,6 +222,20 @@ SELECT a.id,
           WHERE a.id = job.id AND other <> job.incarnation
             AND NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations
                              WHERE id = other AND released_at IS NOT NULL))
+
+-- The end of a pod must not get around the doubts and the crash-loop delay of "running".
+-- Define: is_sole_holder
+NOT (@stop_is_futile@) AND NOT EXISTS (
+         SELECT FROM @home@.@records@ AS a
+          WHERE a.id = job.id
+            AND (NOT @can_fail@ AND a.deaths + 1 >= @max_deaths@
+                 OR a.deaths > 0 AND @retry_at@ > statement_timestamp()))
+
+-- Define: retry_at
+a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
+
+-- Define: attempt_holders
+(SELECT holders FROM @home@.@records@ WHERE id = judged_id::@id_type@)::text[]
 
 -- Section: install
 -- Include: relocate
@@ -349,7 +362,8 @@ BEGIN
 END $$;
 
 -- The position of the holder that the source names. It is a dead one only if all are dead. A
--- process that outlives its wrapper, as under pm2, is not dead.
+-- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
+-- the job.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_deciding_holder(holders text[], times timestamptz[])
 RETURNS integer LANGUAGE plpgsql STABLE STRICT SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -361,6 +375,7 @@ BEGIN
               (i.incarnation_state = 'running') IS TRUE DESC,
               (i.incarnation_state <> 'lapsed' AND h.written_at <= i.incarnation_ended_at) IS TRUE,
               (i.incarnation_status = 0 AND @takers_finish@ IS NULL) IS TRUE DESC,
+              (i.incarnation_state = 'presumed') IS TRUE DESC,
               i.incarnation_ended_at DESC, h.place DESC
      LIMIT 1);
 END $$;
@@ -453,6 +468,7 @@ DECLARE
   job record;
   fate text;
 BEGIN
+  @check_presumption@;
   -- The lock waits for an uncommitted takeover, whose record the next statement then sees.
   SELECT a.keys, a.deaths INTO ql3_keys, ql3_deaths FROM (@attempts@) AS a
    WHERE a.id = ql3_id LIMIT 1;
@@ -460,7 +476,8 @@ BEGIN
   SELECT incarnation_state INTO worker_state FROM @source@
    WHERE id = ql3_id AND run_id = judged_run::bigint AND lost_at = judged_lost_at;
   -- A write by a holder starts no generation, but shows that it has outlived its wrapper.
-  IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')) IS NOT TRUE THEN
+  IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')
+                                          OR worker_state = evidence ->> 'ended') IS NOT TRUE THEN
     RETURN false;
   END IF;
 
@@ -503,6 +520,7 @@ BEGIN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
   fate := CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
+  @forfeit@;
   @report_fate@;
   RETURN true;
 END $$;

@@ -58,7 +58,7 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   CLI::App program(
       "Requeue jobs whose worker has died, and run commands at most once.\n"
       "To begin, set QL3_DSN, run 'ql3 watch', and start each worker with "
-      "'ql3 run --no-freeze -- COMMAND'.\n"
+      "'ql3 run --presume-dead 60s -- COMMAND'.\n"
       "Run 'ql3 help SUBCOMMAND' for options and examples.\n"
       "Exit codes: 0 success; 1 work remains or a check failed; 2 usage error; 3 database not "
       "ready; "

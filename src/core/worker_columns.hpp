@@ -15,6 +15,8 @@ inline constexpr const char* identity_columns[] = {"worker_name",
                                                    "incarnation",
                                                    "incarnation_state",
                                                    "incarnation_status",
+                                                   "incarnation_host",
+                                                   "incarnation_silence",
                                                    "started_at"};
 
 // A longer identity is reported as an empty one. Its jobs are then checked under a claim, from the

@@ -89,7 +89,7 @@ bool confirm_requeue(const std::vector<RequeueItem>& items, const Consent& conse
     const oncall::Job& job = item.job;
     fmt::print(stderr, "{}\n",
                printable(fmt::format("{}: {}, worker {}, checked {}: {}", job.id, job.state,
-                                     job.worker.name, oncall::ago(job.check_age), job.reason)));
+                                     job.worker.text(), oncall::ago(job.check_age), job.reason)));
   }
   return eligible > 0 &&
          agreed(consent,

@@ -17,6 +17,7 @@
 #include "cli/run/tag_url.hpp"
 #include "client/base/text.hpp"
 #include "client/claim_token.hpp"
+#include "client/database/abandoned_statement.hpp"
 #include "client/evidence/process/procfs.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/store_error.hpp"
@@ -25,8 +26,12 @@ namespace ql3::cli {
 
 namespace {
 
+// The wrapper renews every 2 s, and a gap of 4 s is a break. presume.sql relies on both.
+constexpr std::chrono::seconds presumption_lease{12};
+
 struct WrapperOptions {
   DatabaseOptions database;
+  Milliseconds presume_after{0};
   std::vector<std::string> url_variables;
   wrapper::Launch launch;
 };
@@ -59,8 +64,12 @@ void check_wrapper_database(wrapper::Launch& launch) {
 int wrap_worker(const WrapperOptions& options) {
   wrapper::Launch launch = options.launch;
   launch.database = connection_to(options.database, "ql3 run");
-  // Warnings about sessions that ended by themselves do not belong in the worker's output.
-  launch.database.on_notice = nullptr;
+  cancel_abandoned_statements();
+  if (options.presume_after > Milliseconds(0)) {
+    launch.presume_after = options.presume_after;
+    launch.no_freeze = true;
+    launch.lease = presumption_lease;
+  }
   check_wrapper_database(launch);
   launch.self = {"ql3:" + random_hex(8), ascii_text(read_host_name()), getpid(), BootClock::now()};
 
@@ -84,10 +93,17 @@ Run declare_wrapper(CLI::App& app) {
   wrapper::Launch& launch = options->launch;
   add_program_words(app, "COMMAND", launch.command, "the worker and its arguments, after --");
   app.positionals_at_end();
-  add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
-               "freeze the worker after this long without a renewal (default 30s)");
+  CLI::Option* const presume = add_duration(
+      app, "--presume-dead", options->presume_after, presumption_lease, std::chrono::hours(24),
+      "never freeze the worker, and let its jobs be requeued once it has been silent for this "
+      "long, or 7 s after all its connections have closed (recommended: 60s)");
   app.add_flag("--no-freeze", launch.no_freeze,
-               "only record exits: never freeze the worker, and never let its lease expire");
+               "only record exits: never freeze the worker, and never presume it dead")
+      ->excludes(presume);
+  add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
+               "without either option above, freeze the worker after this long without a renewal "
+               "(default 30s)")
+      ->excludes(presume);
   add_duration(app, "--stop-timeout", launch.stop_timeout, std::chrono::milliseconds(500),
                std::chrono::hours(24),
                "kill the worker this long after SIGTERM or SIGINT, and record its exit; set it "
@@ -113,13 +129,13 @@ Run declare_wrapper(CLI::App& app) {
   add_dsn_option(app, options->database.dsn);
   app.footer(
       "Exits with the worker's status. Connect as the worker's database role.\n\n"
-      "Example:\n  ql3 run --no-freeze --stop-timeout 25s -- node worker.js");
+      "Example:\n  ql3 run --presume-dead 60s -- node worker.js");
   return [options] { return wrap_worker(*options); };
 }
 
 const Command wrapper_command(
     Group::first_day, "run",
-    "run a worker, so that its jobs are requeued even if its host vanishes",
+    "run a worker, so that its jobs are requeued if it, its container or its host dies",
     {DatabaseUrl::preferred, UnderWatch::direct}, declare_wrapper);
 
 }  // namespace

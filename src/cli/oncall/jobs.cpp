@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/job_details.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3::cli::oncall {
@@ -14,18 +15,25 @@ namespace {
 
 constexpr const char* unrecorded_worker = "not recorded";
 
+const std::string& own_host(const Worker& worker) {
+  return worker.host.empty() ? worker.pod : worker.host;
+}
+
 // `typed` is a host, or a worker as ql3 explain prints it. `host` is its normalized form.
 bool is_on_host(const WorkerLabel& worker, const std::string& typed, const std::string& host) {
   if (host.empty()) return false;
-  return worker.host == host || (worker.name == typed && typed != unrecorded_worker);
+  if (worker.host == host || worker.facts.incarnation == typed) return true;
+  return normalized_host(own_host(worker.facts)) == host ||
+         (worker.name == typed && typed != unrecorded_worker);
 }
 
 }  // namespace
 
 WorkerLabel label_worker(const std::string& identity) {
   const Worker worker = worker_of_columns(identity);
-  const std::string& host = worker.host.empty() ? worker.pod : worker.host;
-  WorkerLabel label{host, normalized_host(host), !worker.incarnation_state.empty(), identity};
+  const std::string& host = worker.wrapper_host.empty() ? own_host(worker) : worker.wrapper_host;
+  WorkerLabel label{own_host(worker), normalized_host(host), !worker.incarnation_state.empty(),
+                    identity, worker};
   if (worker.pid != 0) label.name += fmt::format(":{}", worker.pid);
   const auto columns = nlohmann::json::parse(identity, nullptr, false);
   if (const auto name = columns.find("worker_name"); name != columns.end() && name->is_string()) {
@@ -34,6 +42,11 @@ WorkerLabel label_worker(const std::string& identity) {
   if (label.name.empty()) label.name = worker.incarnation;
   if (label.name.empty()) label.name = unrecorded_worker;
   return label;
+}
+
+std::string WorkerLabel::text() const {
+  const bool shows_host = facts.wrapper_host.empty() || name.starts_with(facts.wrapper_host);
+  return shows_host ? name : fmt::format("{} on {}", name, facts.wrapper_host);
 }
 
 std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
@@ -90,6 +103,12 @@ std::string summary_of(const Job& job) {
       {"parked", "supervisors skip it until an operator releases or requeues it"}};
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
   const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run holds");
+  if (job.state == "dead" && !presumption_rule(job.reason).empty()) {
+    return fmt::format(
+        "Job {} is presumed dead: its worker has gone silent, and the job has not been requeued "
+        "yet. It has run for {}.",
+        name_of(job), age_text(job));
+  }
   return fmt::format(
       "Job {} is {}: {}{}. It has run for {}.", name_of(job), job.state,
       only_wrapper ? "only the ql3 run wrapper of its worker is known to be running"

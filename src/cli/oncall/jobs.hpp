@@ -4,6 +4,7 @@
 #include <array>
 
 #include "cli/oncall/query.hpp"
+#include "client/worker/worker.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -12,9 +13,13 @@ inline constexpr std::array<const char*, 5> job_states = {"alive", "unchecked", 
 
 struct WorkerLabel {
   std::string name;
-  std::string host;     // empty if the worker names none
+  std::string host;     // its wrapper's, or else the one that it names; empty if there is neither
   bool tagged = false;  // it runs under a registered ql3 run
   std::string identity = {};
+  Worker facts = {};
+
+  // The name, and the host unless the name shows it.
+  std::string text() const;
 };
 
 // `identity` is the JSON text that the server reports as the worker.

@@ -9,6 +9,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/silent_workers.hpp"
 #include "cli/oncall/unmirrored.hpp"
 #include "client/store_error.hpp"
 
@@ -23,7 +24,8 @@ using JobProblems = std::map<std::array<std::string, 4>, Problem>;
 
 // clang-format off
 enum JobGroupColumn { group_kind, group_state, group_jobs, group_worker, group_reason, group_age,
-                      group_id, group_supervised, group_paused, group_unreadable, group_capped };
+                      group_id, group_supervised, group_paused, group_unreadable, group_capped,
+                      group_now };
 // clang-format on
 
 void describe_kind(Overview& overview, const Row& row) {
@@ -76,12 +78,14 @@ void count_job_group(KindCounts& counts, JobProblems& problems, const Row& row) 
           .first->second;
   problem.count += jobs;
   problem.check_age = std::max(problem.check_age, row.age(group_age));
+  note_silent_worker(problem, worker, row[group_reason], row.number(group_now));
 }
 
 void read_job_groups(Connection& connection, Overview& overview) {
   const std::string statement = fmt::format(
       "SELECT kind, state, pg_catalog.sum(jobs), worker, reason, {}, pg_catalog.min(example_id),"
-      " supervised, paused, unreadable, capped FROM ql3.ql3_job_groups()"
+      " supervised, paused, unreadable, capped,"
+      " EXTRACT(epoch FROM pg_catalog.statement_timestamp())::bigint FROM ql3.ql3_job_groups()"
       " GROUP BY kind, state, worker, reason, supervised, paused, unreadable, capped"
       " ORDER BY 1, 7",
       age_of("pg_catalog.min(checked_at)"));
@@ -96,6 +100,7 @@ void read_job_groups(Connection& connection, Overview& overview) {
   for (auto& [key, problem] : problems) {
     problem.title = fmt::format("{} of kind {}{}", counted(problem.count, problem.state + " job"),
                                 problem.kind, problem.host.empty() ? "" : " on " + problem.host);
+    if (problem.silent_for) problem.title += ", silent for " + duration_text(*problem.silent_for);
     overview.problems.push_back(std::move(problem));
   }
 }

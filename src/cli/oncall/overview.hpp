@@ -41,8 +41,10 @@ struct Problem {
   std::string host = {};
   std::int64_t count = 1;
   Seconds check_age = {};
-  std::string example = {};  // that job, with its type and age
-  std::string advice = {};   // from its source
+  std::string example = {};               // that job, with its type and age
+  std::string advice = {};                // from its source
+  Seconds silent_for = {};                // since the last renewal of the jobs' wrappers
+  std::optional<Suggestion> remedy = {};  // for jobs that will not recover by themselves
 };
 
 struct Overview {

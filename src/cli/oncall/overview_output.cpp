@@ -37,6 +37,10 @@ void print_job_problems(const Overview& overview, const std::string& dsn) {
                problem.check_age ? ", checked " + ago(problem.check_age) : "",
                printable(problem.reason));
     if (!problem.advice.empty()) fmt::print("    note: {}\n", printable(problem.advice));
+    if (problem.remedy) {
+      fmt::print("    {}: {}\n", printable(problem.remedy->purpose),
+                 command_line(*problem.remedy, dsn));
+    }
     fmt::print("    next: {}\n", command_line(problem.next, dsn));
   }
   if (groups > groups_shown) {
@@ -55,7 +59,7 @@ void print_oldest_jobs(const Overview& overview, const std::string& dsn) {
       if (job.state != "alive" && job.state != "unchecked") continue;
       if (!std::exchange(has_title, true)) fmt::print("oldest running jobs of kind {}\n", kind);
       fmt::print("  {:>11}  {:<9}  {}, worker {}\n", age_text(job), job.state,
-                 printable(name_of(job)), printable(job.worker.name));
+                 printable(name_of(job)), printable(job.worker.text()));
       if (!stop && job.age >= long_job_seconds) stop = stop_suggestion(job);
     }
     if (stop) fmt::print("    if it is stuck: {}\n", command_line(*stop, dsn));
@@ -99,7 +103,8 @@ void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
                                  {"host", problem.host},
                                  {"id", problem.id},
                                  {"reason", problem.reason},
-                                 {"check_age_seconds", seconds(problem.check_age)}});
+                                 {"check_age_seconds", seconds(problem.check_age)},
+                                 {"silent_seconds", seconds(problem.silent_for)}});
   }
   json["attention_capped"] = overview.more_problems;
 }

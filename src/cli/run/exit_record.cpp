@@ -47,8 +47,9 @@ ExitProgress record_exit_in(const std::string& table, const Incarnation& ended, 
 ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status) {
   try {
     ExitProgress least = ExitProgress::complete;
-    for (const auto& [table, trusted, has_stops] : registry.tables()) {
-      if (trusted) least = std::min(least, record_exit_in(table, ended, registry, wait_status));
+    for (const IncarnationTable& table : registry.tables()) {
+      if (!table.trusted) continue;
+      least = std::min(least, record_exit_in(table.name, ended, registry, wait_status));
     }
     return least;
   } catch (const StoreError& error) {
@@ -66,11 +67,12 @@ bool was_handed_over(const Incarnation& self) {
   return true;
 }
 
-// The lease must not expire either, because nothing will freeze that worker.
+// The lease must not expire either, because nothing will freeze that worker. Nor may it be presumed
+// dead.
 ExitProgress give_up_leases(Registry& registry) {
   try {
-    for (const auto& [table, trusted, has_stops] : registry.tables()) {
-      if (trusted) registry.renew(table, false);
+    for (const IncarnationTable& table : registry.tables()) {
+      if (table.trusted) registry.renew({&table, 1}, {});
     }
   } catch (const StoreError&) {
     return ExitProgress::unrecorded;
@@ -112,7 +114,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   };
   const std::future<void> recording = std::async(std::launch::async, record);
   const bool is_busy = recording.wait_for(usual_exit_wait) != std::future_status::ready;
-  if (is_busy && progress == ExitProgress::unrecorded && !is_kept) {
+  if (is_busy && progress == ExitProgress::unrecorded && !is_kept && !launch.presume_after) {
     wait_out_outage(recording, end);
   }
 

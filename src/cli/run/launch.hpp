@@ -3,8 +3,10 @@
 // (keeper.hpp) and the worker. Its SQL is queues/common/incarnation.sql.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +34,7 @@ struct Launch {
   std::vector<std::string> schemas;  // empty: all trusted ones
   Milliseconds lease = std::chrono::seconds(30);
   bool no_freeze = false;
+  std::optional<Milliseconds> presume_after;  // --presume-dead, which implies no_freeze
   bool trust_pooler = false;
   Milliseconds stop_timeout{0};  // zero: none
   std::string state_directory;   // empty: none
@@ -39,6 +42,15 @@ struct Launch {
   Incarnation self;
 
   Milliseconds renewal_interval() const { return lease / 6; }
+  // A connection that has gone silent must be replaced before others give up on this wrapper.
+  Milliseconds statement_limit() const {
+    return std::clamp<Milliseconds>(presume_after.value_or(lease) / 3, std::chrono::seconds(1),
+                                    std::chrono::seconds(10));
+  }
+  // How long processes that outlive the command may stay without a database session.
+  Milliseconds leftover_limit() const {
+    return presume_after ? std::chrono::minutes(1) : 2 * lease;
+  }
   // From the end of the lease to the watchdog. The database expires a lease after lease / 2, and
   // overlooks a step of its clock of up to lease / 3.
   Milliseconds watchdog_delay() const { return lease / 6; }

@@ -4,14 +4,25 @@
 #include <chrono>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "cli/run/server_response.hpp"
 #include "client/base/text.hpp"
+#include "client/database/abandoned_statement.hpp"
 #include "client/database/values.hpp"
 
 namespace ql3::cli::wrapper {
 
 namespace {
+
+// Changes when a table of incarnations is created, dropped, moved, upgraded or granted.
+constexpr const char* catalog_mark = R"(
+(SELECT pg_catalog.count(*) || ' ' || coalesce(pg_catalog.sum(xmin::text::bigint), 0)
+   FROM pg_catalog.pg_class WHERE relname ~ '^ql3[a-z0-9_]*_incarnations$' AND relkind = 'r'))";
+
+// Nothing but a lease relies on a commit's surviving a failover. Whatever is decided on the other
+// records comes later in the WAL. A missing standby must therefore not hold them up.
+constexpr const char* local_commit = "pg_catalog.set_config('synchronous_commit', 'local', true)";
 
 // Any role could create objects with these names, and the wrapper would run its code. Without
 // --schema, a table is therefore trusted only if the worker's role already depends on its owner.
@@ -29,7 +40,11 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        c.oid,
        EXISTS (SELECT FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_stop')::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner)
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
+       EXISTS (SELECT FROM pg_catalog.pg_proc
+                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_witness')::name
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
+       c.reltuples > 10000, {}
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
@@ -45,6 +60,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
    AND ($1::text[] IS NULL OR n.nspname::text = ANY ($1::text[])
         OR home.nspname::text = ANY ($1::text[]) OR c.oid = ANY ($2::oid[])))";
 
+// After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
 constexpr const char* tagged_sessions_query = R"(
 SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
        pg_catalog.bool_or(application_name = $1::text AND own_login
@@ -53,10 +69,23 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
        pg_catalog.max(application_name) FILTER (
          WHERE own_login AND NOT pg_catalog.starts_with(application_name, 'ql3')
            AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
-           AND backend_start > pg_catalog.now() - $2::interval)
-  FROM (SELECT *, pg_catalog.starts_with(application_name, $1::text) AS tagged,
-               usename = session_user AND datname = current_catalog AS own_login
-          FROM pg_catalog.pg_stat_activity WHERE pid <> pg_catalog.pg_backend_pid()) AS sessions)";
+           AND backend_start > pg_catalog.now() - $2::interval),
+       pg_catalog.bool_or(tagged AND own_login AND application_name <> $1::text) IS TRUE,
+       pg_catalog.bool_or(application_name = $1::text AND own_login
+                          AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
+                          AND backend_start < pg_catalog.now() - interval '1 second') IS TRUE
+  FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT *, pg_catalog.starts_with(application_name, $1::text) AS tagged,
+                       usename = session_user AND datname = current_catalog AS own_login
+                  FROM pg_catalog.pg_stat_activity
+                 WHERE pid <> pg_catalog.pg_backend_pid() AND login IS NOT NULL OFFSET 0) AS s)";
+
+ConnectionOptions noting_missed_standby(ConnectionOptions options, bool& missed) {
+  options.on_notice = [&missed](std::string_view /*state*/, std::string_view message) {
+    if (message == standby_wait_ended) missed = true;
+  };
+  return options;
+}
 
 std::string age_parameter(const Incarnation& incarnation) {
   const auto age = std::chrono::floor<Milliseconds>(BootClock::now() - incarnation.started);
@@ -65,17 +94,43 @@ std::string age_parameter(const Incarnation& incarnation) {
 
 }  // namespace
 
+Registry::Registry(const Launch& launch)
+    : launch_(launch), connection_(noting_missed_standby(launch.database, missed_standby_)) {}
+
+void Registry::disconnect() {
+  connection_.drop();
+  ++breaks_;
+}
+
 Result Registry::query(const std::string& statement, std::initializer_list<Parameter> parameters) {
-  const auto limit = std::clamp<Milliseconds>(launch_.lease / 3, std::chrono::seconds(1),
-                                              std::chrono::seconds(10));
-  return connection_.query(statement.c_str(), {parameters.begin(), parameters.size()}, limit);
+  missed_standby_ = false;
+  try {
+    return connection_.query(statement.c_str(), {parameters.begin(), parameters.size()},
+                             launch_.statement_limit());
+  } catch (const StoreError& error) {
+    if (is_connection_failure(error)) ++breaks_;
+    throw;
+  }
 }
 
 // The functions of the table X_incarnations are named X_incarnation_*.
 Result Registry::call(std::string_view table, std::string_view function,
                       std::initializer_list<Parameter> parameters) {
   table.remove_suffix(1);
-  return query(fmt::format("SELECT {}_{}", table, function), parameters);
+  return query(fmt::format("SELECT {}_{} WHERE {} IS NOT NULL", table, function, local_commit),
+               parameters);
+}
+
+Result Registry::call_each(TableGroup tables, const Branch& branch, bool is_durable,
+                           std::string_view extra) {
+  std::string statement = fmt::format("SELECT -1, {}::text, $1::text, {}::text", extra,
+                                      is_durable ? "NULL" : local_commit);
+  for (std::size_t at = 0; at < tables.size(); ++at) {
+    const std::string_view name = tables[at].name;
+    statement += fmt::format(" UNION ALL SELECT {}, {}", at,
+                             branch(tables[at], name.substr(0, name.size() - 1)));
+  }
+  return query(statement, {launch_.self.tag});
 }
 
 std::vector<IncarnationTable> Registry::tables() {
@@ -84,14 +139,16 @@ std::vector<IncarnationTable> Registry::tables() {
   std::vector<std::string> known;
   known.reserve(trusted_.size());
   for (const std::int64_t oid : trusted_) known.push_back(std::to_string(oid));
-  const Result result = query(incarnation_tables_query, {schemas, array_parameter(known)});
+  const Result result = query(fmt::format(fmt::runtime(incarnation_tables_query), catalog_mark),
+                              {schemas, array_parameter(known)});
   std::vector<IncarnationTable> found;
   found.reserve(static_cast<std::size_t>(result.rows()));
   for (int row = 0; row < result.rows(); ++row) {
     const std::int64_t oid = result.integer(row, 2);
     if (result.boolean(row, 1)) trusted_.insert(oid);
-    found.push_back(
-        {std::string(result.text(row, 0)), trusted_.contains(oid), result.boolean(row, 3)});
+    found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
+                     result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5)});
+    seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
   return found;
 }
@@ -113,27 +170,71 @@ Route Registry::enroll(const std::string& table, const Incarnation& incarnation)
   return result.boolean(0, 1) ? Route::pooled : Route::direct;
 }
 
-Renewed Registry::renew(const std::string& table, bool will_freeze) {
+std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& terms) {
   static constexpr Word<Renewed> words[] = {{"renewed", Renewed::yes},
                                             {"release", Renewed::release_due},
                                             {"ended", Renewed::ended},
+                                            {"forfeited", Renewed::forfeited},
                                             {"missing", Renewed::missing}};
-  const Result result = call(table, "renew($1::text, $2::boolean)",
-                             {launch_.self.tag, will_freeze ? "true" : "false"});
-  return meaning_of(result.text(0, 0), words);
+  const std::string patience =
+      terms.presume_after ? fmt::format("'{}'", interval_parameter(*terms.presume_after)) : "NULL";
+  const auto branch = [&](const IncarnationTable& table, std::string_view prefix) {
+    if (!table.can_presume) {
+      return fmt::format("{}_renew($1::text, {}), 'false', NULL", prefix, terms.will_freeze);
+    }
+    return fmt::format(
+        "result, is_witness::text, NULL FROM {}_attend($1::text, {}, {}::interval, {}, {}, {})",
+        prefix, terms.will_freeze, patience, terms.end_is_sign, terms.tag_seen, terms.reconnected);
+  };
+  const Result result = call_each(tables, branch, terms.is_durable, catalog_mark);
+  // Someone cancelled the wait. The renewal is visible, but a failover could lose it.
+  if (missed_standby_) {
+    throw StoreError(StoreCode::cancelled, "the synchronous standby did not confirm the renewal");
+  }
+  std::vector<Renewal> renewals(tables.size());
+  for (int row = 0; row < result.rows(); ++row) {
+    if (const std::int64_t at = result.integer(row, 0); at < 0) {
+      seen_catalog_ = result.text(row, 1);
+    } else {
+      renewals.at(static_cast<std::size_t>(at)) = {meaning_of(result.text(row, 1), words),
+                                                   result.text(row, 2) == "true"};
+    }
+  }
+  return renewals;
 }
 
-std::optional<Lease::Stop> Registry::take_stop(const std::string& table, bool stopping) {
-  const Result result =
-      query(fmt::format("SELECT job, grace_ms, overran FROM {}_stop($1::text, $2::boolean)"
-                        " ORDER BY grace_ms LIMIT 1",
-                        table.substr(0, table.size() - 1)),
-            {launch_.self.tag, stopping ? "true" : "false"});
-  if (result.rows() == 0) return std::nullopt;
-  const std::string job = ascii_text(clean_text(result.text(0, 0), 255));
-  return Lease::Stop{result.boolean(0, 2) ? fmt::format("job {} has overrun --max-runtime", job)
-                                          : fmt::format("an operator is requeueing job {}", job),
-                     Milliseconds(result.integer(0, 1))};
+std::vector<Lease::Stop> Registry::take_stops(TableGroup tables, bool stopping) {
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format(
+        "* FROM (SELECT job, grace_ms::text, overran::text FROM {}_stop($1::text, {}) AS s"
+        " ORDER BY s.grace_ms LIMIT 1) AS soonest",
+        prefix, stopping);
+  };
+  const Result result = call_each(tables, branch, false);
+  std::vector<Lease::Stop> stops;
+  for (int row = 0; row < result.rows(); ++row) {
+    if (result.integer(row, 0) < 0) continue;
+    const std::string job = ascii_text(clean_text(result.text(row, 1), 255));
+    stops.push_back({result.text(row, 3) == "true"
+                         ? fmt::format("job {} has overrun --max-runtime", job)
+                         : fmt::format("an operator is requeueing job {}", job),
+                     Milliseconds(result.integer(row, 2))});
+  }
+  return stops;
+}
+
+std::optional<Milliseconds> Registry::witness(TableGroup tables) {
+  const auto branch = [](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
+  };
+  const Result result = call_each(tables, branch, false);
+  std::optional<Milliseconds> soonest;
+  for (int row = 0; row < result.rows(); ++row) {
+    if (result.is_null(row, 1)) continue;
+    const Milliseconds wait(result.integer(row, 1));
+    soonest = std::min(wait, soonest.value_or(wait));
+  }
+  return soonest;
 }
 
 void Registry::record_exit(const std::string& table, const Incarnation& incarnation,
@@ -154,12 +255,22 @@ void Registry::prune(const std::string& table) { call(table, "prune()", {}); }
 TaggedSessions Registry::sessions() {
   const Result result =
       query(tagged_sessions_query, {launch_.self.tag, age_parameter(launch_.self)});
-  return {result.boolean(0, 0), result.boolean(0, 1), result.boolean(0, 2), !result.is_null(0, 3),
-          result.is_null(0, 3) ? "" : std::string(result.text(0, 3))};
+  return {result.boolean(0, 0),  result.boolean(0, 1),           result.boolean(0, 2),
+          !result.is_null(0, 3), std::string(result.text(0, 3)), result.boolean(0, 4),
+          result.boolean(0, 5)};
 }
 
 bool Registry::has_job(const std::string& table) {
   return call(table, "has_job($1::text) IS TRUE", {launch_.self.tag}).boolean(0, 0);
+}
+
+bool Registry::is_unproxied() {
+  const Result result = query("SELECT pg_catalog.inet_client_port()", {});
+  const Connection::Endpoint own = connection_.endpoint();
+  if (!result.is_null(0, 0)) return result.integer(0, 0) == own.local_port;
+  // A proxy such as Cloud SQL's can have a Unix socket at both ends. Only the server itself keeps
+  // a lock file beside its socket.
+  return !own.socket_file.empty() && access((own.socket_file + ".lock").c_str(), F_OK) == 0;
 }
 
 }  // namespace ql3::cli::wrapper

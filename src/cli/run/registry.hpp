@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,12 +18,33 @@
 namespace ql3::cli::wrapper {
 
 struct IncarnationTable {
-  std::string name;  // qualified and quoted for SQL
-  bool trusted;      // its owner's functions may run with the worker's privileges
-  bool has_stops;    // false for a preset of release 1.1.0
+  std::string name;          // qualified and quoted for SQL
+  bool trusted = false;      // its owner's functions may run with the worker's privileges
+  bool has_stops = false;    // false for a preset of release 1.1.0
+  bool can_presume = false;  // false for one of 1.2.0 too, and for a custom source
+  bool is_crowded = false;   // it has far more rows than wrappers leave between two prunings
 };
 
-enum class Renewed { yes, release_due, ended, missing };
+// Tables that are served in one transaction.
+using TableGroup = std::span<const IncarnationTable>;
+
+// What a renewal tells the database.
+struct RenewalTerms {
+  bool will_freeze = false;
+  // The commit waits for the synchronous standby, and fails without its confirmation.
+  bool is_durable = false;
+  std::optional<Milliseconds> presume_after = {};
+  bool end_is_sign = false;  // the end of the wrapper's session would show that its container ended
+  bool tag_seen = false;
+  bool reconnected = false;
+};
+
+enum class Renewed { yes, release_due, ended, forfeited, missing };
+
+struct Renewal {
+  Renewed result = Renewed::missing;
+  bool is_witness = false;  // it is this wrapper's turn to check on the others
+};
 
 // How the wrapper's own connection reaches the server.
 enum class Route {
@@ -37,37 +60,61 @@ struct TaggedSessions {
   bool other_login;    // with the tag, but another role or database
   bool untagged;       // one that may be the worker's: same role and address, and started later
   std::string untagged_name;  // the application_name of such a session
+  bool suffixed;              // a tagged one whose name a pooler cannot have left to another client
+  bool lasting;               // a tagged one from the wrapper's address, older than a second
 };
 
 // Every call is one statement without session state, can be repeated, and throws StoreError.
+// Only a durable renewal waits for a synchronous standby.
 // Thread rule: one thread at a time.
 class Registry {
  public:
-  explicit Registry(const Launch& launch) : launch_(launch), connection_(launch.database) {}
+  explicit Registry(const Launch& launch);
 
   std::vector<IncarnationTable> tables();
+  // Whether a renewal has shown that tables() would now return something else.
+  bool have_tables_changed() const { return seen_catalog_ != listed_catalog_; }
   Route enroll(const std::string& table, const Incarnation& incarnation);
-  Renewed renew(const std::string& table, bool will_freeze);
-  // Accepts a request to stop the worker. `stopping`: the wrapper has already accepted one.
-  std::optional<Lease::Stop> take_stop(const std::string& table, bool stopping);
+  // One for each table, in order.
+  std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
+  // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
+  std::vector<Lease::Stop> take_stops(TableGroup tables, bool stopping);
+  // Checks on the late wrappers, and returns the time until the next may be presumed dead.
+  std::optional<Milliseconds> witness(TableGroup tables);
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Returns the tags that still wait for sessions to end.
   std::vector<std::string> release(const std::string& table);
   void prune(const std::string& table);
   TaggedSessions sessions();
   bool has_job(const std::string& table);
+  // Whether the server sees this process's own socket, and not that of a proxy.
+  bool is_unproxied();
 
-  void disconnect() { connection_.drop(); }
+  // Grows whenever the connection may have been lost.
+  int breaks() const { return breaks_; }
+  // Whether the last statement's commit did not get the confirmation of a synchronous standby.
+  bool missed_standby() const { return missed_standby_; }
+  void disconnect();
 
  private:
+  // The rest of a SELECT with three text columns, given the start of the table's function names.
+  using Branch = std::function<std::string(const IncarnationTable&, std::string_view)>;
+
   Result query(const std::string& statement, std::initializer_list<Parameter> parameters);
   Result call(std::string_view table, std::string_view function,
               std::initializer_list<Parameter> parameters);
+  // The rows begin with the table's position. One more row has -1 and the text of `extra`.
+  Result call_each(TableGroup tables, const Branch& branch, bool is_durable,
+                   std::string_view extra = "NULL");
 
   const Launch& launch_;
+  bool missed_standby_ = false;
   Connection connection_;
+  int breaks_ = 0;
   // Table OIDs. A later change of owners, roles or the schema's name must not stop renewals.
   std::set<std::int64_t> trusted_;
+  std::string listed_catalog_;
+  std::string seen_catalog_;
 };
 
 }  // namespace ql3::cli::wrapper

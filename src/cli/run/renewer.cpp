@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <iterator>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -15,8 +16,18 @@
 #include "cli/run/exit_record.hpp"
 #include "cli/run/server_response.hpp"
 #include "cli/run/system.hpp"
+#include "client/base/retry.hpp"
 
 namespace ql3::cli::wrapper {
+
+namespace {
+
+// A transaction keeps its locks until it ends, and these come from a table that the whole server
+// shares. A group takes some 400 of its 6,400 entries, and 64 while it waits for a standby.
+constexpr std::size_t group_size_max = 64;
+constexpr std::size_t durable_group_size_max = 16;
+
+}  // namespace
 
 void Renewer::run(const std::stop_token& stop) {
   std::mutex mutex;
@@ -28,19 +39,43 @@ void Renewer::run(const std::stop_token& stop) {
     check_ability_to_freeze();
     renew_all();
 
-    Milliseconds interval = launch_.renewal_interval();
+    Clock::Time next;
     if (failure_) {
       report_failure(*failure_, began);
-      interval = std::min<Milliseconds>(interval, std::chrono::seconds(1));
+      next = BootClock::now() + retry_pause();
     } else {
+      failed_rounds_ = 0;
       refused_since_.reset();
       lease_.finish_attempt({});
+      const bool kept_session = tag_check_.keeps_session();
       take_stops();
+      witness();
       follow_up();
+      next = tag_check_.keeps_session() == kept_session ? next_round(began) : began;
     }
     std::unique_lock lock(mutex);
-    wake.wait_for(lock, stop, began + interval - BootClock::now(), [] { return false; });
+    wake.wait_for(lock, stop, next - BootClock::now(), [] { return false; });
   }
+}
+
+Clock::Time Renewer::next_round(Clock::Time began) const {
+  // A container that runs out of memory often does so with its first job.
+  const bool is_starting = launch_.presume_after && is_unproxied_ && !tag_check_.keeps_session() &&
+                           began < launch_.self.started + std::chrono::seconds(10);
+  const Clock::Time usual =
+      began + (is_starting ? std::chrono::seconds(1) : launch_.renewal_interval());
+  return std::min(usual, witness_at_.value_or(usual));
+}
+
+// A fleet that retries in step keeps a starved server from accepting any of it.
+Clock::Length Renewer::retry_pause() {
+  Clock::Length longest = launch_.renewal_interval();
+  // The 7 s after a close need the short pause, but only apply to a direct connection.
+  if (launch_.presume_after && !is_unproxied_ && registered()) {
+    longest = std::min<Clock::Length>(*launch_.presume_after / 6, std::chrono::seconds(10));
+  }
+  const Clock::Length pause = Milliseconds(125) * (1 << std::min(failed_rounds_++, 10));
+  return jittered(std::min(pause, longest * 5 / 6));
 }
 
 // A lease may expire only if the worker is certain to be frozen by then.
@@ -57,11 +92,13 @@ void Renewer::report_failure(const StoreError& error, Clock::Time began) {
   warn(fmt::format(
       "{}: {}",
       registered() ? "cannot renew the lease" : "the worker is unprotected until it is registered",
-      error.what()));
+      missed_standby_ ? "the synchronous standby is not responding" : error.what()));
+  list_at_ = {};
   if (is_read_only_failure(error)) registry_.disconnect();
   const std::optional<Clock::Time> end = lease_end();
   std::string remedy;
-  if (end && BootClock::now() >= *end)
+  // The worker cannot commit without the standby either, and its end would not bring that back.
+  if (end && BootClock::now() >= *end && !missed_standby_)
     remedy = remedy_unless_outage(error, launch_.database, is_pooled_);
   if (!end || remedy.empty()) {
     refused_since_.reset();
@@ -72,40 +109,57 @@ void Renewer::report_failure(const StoreError& error, Clock::Time began) {
 }
 
 void Renewer::renew_all() {
-  std::vector<IncarnationTable> existing;
-  try {
-    existing = registry_.tables();
-  } catch (const StoreError& error) {
+  const auto fail = [this](const std::string& /*table*/, const StoreError& error) {
     failure_ = error;
-    return;
+    missed_standby_ = registry_.missed_standby();
+  };
+  try {
+    if (BootClock::now() >= list_at_ || registry_.have_tables_changed() ||
+        registry_.breaks() != listed_breaks_) {
+      list_tables();
+    }
+  } catch (const StoreError& error) {
+    return fail({}, error);
   }
+  in_groups([](const Registration&) { return true; }, [this](TableGroup group) { renew(group); },
+            fail);
+}
+
+void Renewer::list_tables() {
+  const std::vector<IncarnationTable> existing = registry_.tables();
+  listed_breaks_ = registry_.breaks();
+  if (launch_.presume_after) is_unproxied_ = registry_.is_unproxied();
   forget_dropped(existing);
   if (existing.empty()) {
     warn(
         "the worker is unprotected: no table of incarnations was found; "
-        "\"ql3 attach --preset NAME\" creates one");
+        "\"ql3 watch\" or \"ql3 attach\" creates one");
   }
-  for (const auto& [table, trusted, has_stops] : existing) {
+  for (const IncarnationTable& table : existing) {
+    if (!table.trusted) {
+      warn(
+          fmt::format("jobs that rely on {} are unprotected: it belongs to an unrelated role; "
+                      "pass --schema to trust it",
+                      table.name));
+      continue;
+    }
     try {
-      if (!trusted) {
-        warn(
-            fmt::format("jobs that rely on {} are unprotected: it belongs to an unrelated role; "
-                        "pass --schema to trust it",
-                        table));
-        continue;
-      }
-      if (!tables_.contains(table)) enroll(table);
-      tables_.at(table).has_stops = has_stops;
-      renew(table);
+      if (!tables_.contains(table.name)) enroll(table);
+      tables_.at(table.name).table = table;
     } catch (const StoreError& error) {
-      if (tables_.contains(table)) {
-        failure_ = error;
-      } else {
-        warn(fmt::format("jobs that rely on {} are unprotected: cannot register: {}", table,
-                         error.server().message.empty() ? error.what() : error.server().message));
-      }
+      if (is_connection_failure(error)) throw;
+      warn(fmt::format("jobs that rely on {} are unprotected: cannot register: {}", table.name,
+                       error.server().message));
+    }
+    if (launch_.presume_after && !table.can_presume) {
+      warn(fmt::format(
+          "only exits are recorded in {}, as with --no-freeze: --presume-dead needs a preset or "
+          "--table of release 1.3.0; run \"ql3 watch --yes\" or \"ql3 attach\" to upgrade one",
+          table.name));
     }
   }
+  // A grant or a new membership can end a warning without a change to any table.
+  list_at_ = BootClock::now() + (warnings_.empty() ? std::chrono::minutes(1) : Clock::Length());
 }
 
 void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
@@ -126,13 +180,20 @@ void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
 }
 
 // The lease is enforced from here on, before the first renewal allows it to expire.
-void Renewer::enroll(const std::string& table) {
-  const Route route = registry_.enroll(table, launch_.self);
-  tables_[table] = {BootClock::now() + launch_.lease, will_freeze_};
+void Renewer::enroll(const IncarnationTable& table) {
+  const Route route = registry_.enroll(table.name, launch_.self);
+  // Pruning may read all running jobs, which a deploy must not do for each of its workers.
+  // Wrappers that never live for long still prune, once their rows have piled up.
+  const Clock::Time now = BootClock::now();
+  tables_[table.name] = {
+      .table = table,
+      .lease_end = now + launch_.lease,
+      .can_expire = will_freeze_,
+      .prune_at = table.is_crowded ? now : now + jittered(std::chrono::minutes(30)),
+      .breaks = registry_.breaks()};
   publish();
-  // A normal start adds nothing to the worker's output.
   log::write(previous_warnings_.empty() ? log::Rank::debug : log::Rank::info,
-             fmt::format("registered as {} in {}", launch_.self.tag, table));
+             fmt::format("registered as {} in {}", launch_.self.tag, table.name));
   if (route == Route::renamed) {
     warn(
         "connected through a pooler that replaces application_name: a worker that also uses it "
@@ -147,22 +208,89 @@ void Renewer::enroll(const std::string& table) {
     warn(
         "the lease is renewed through a pooler, so a full pool or a long failover freezes and "
         "then ends the worker; give ql3 run a direct connection with --dsn or QL3_DSN while the "
-        "worker stays pooled, or pass --no-freeze");
+        "worker stays pooled, or pass --presume-dead");
   }
 }
 
-void Renewer::renew(const std::string& table) {
-  Registration& registration = tables_.at(table);
+// One statement serves many tables. If it fails, each is tried alone, so that a locked or damaged
+// table does not hold up the others.
+void Renewer::in_groups(const TableFilter& is_wanted, const std::function<void(TableGroup)>& work,
+                        const TableFailure& fail) {
+  std::vector<IncarnationTable> together;
+  std::vector<IncarnationTable> alone;
+  for (const auto& [name, registration] : tables_) {
+    if (!is_wanted(registration)) continue;
+    (registration.is_troubled ? alone : together).push_back(registration.table);
+  }
+  // Returns whether the connection is still usable.
+  const auto attempt = [&](TableGroup group, bool may_split) {
+    try {
+      work(group);
+      if (group.size() == 1) tables_.at(group.front().name).is_troubled = false;
+    } catch (const StoreError& error) {
+      if (is_connection_failure(error)) {
+        fail(group.front().name, error);
+        return false;
+      }
+      if (may_split) {
+        alone.insert(alone.end(), group.begin(), group.end());
+      } else {
+        tables_.at(group.front().name).is_troubled = true;
+        fail(group.front().name, error);
+      }
+    }
+    return true;
+  };
+  for (TableGroup rest = together; !rest.empty();) {
+    const TableGroup group = rest.first(std::min(rest.size(), group_size_max));
+    if (!attempt(group, group.size() > 1)) return;
+    rest = rest.subspan(group.size());
+  }
+  for (const IncarnationTable& table : alone) {
+    if (!attempt({&table, 1}, false)) return;
+  }
+}
+
+RenewalTerms Renewer::renewal_terms(TableGroup group) const {
+  const bool reconnected = std::ranges::any_of(group, [this](const IncarnationTable& table) {
+    return tables_.at(table.name).breaks != registry_.breaks();
+  });
+  return {.will_freeze = will_freeze_,
+          .is_durable = will_freeze_ && group.size() <= durable_group_size_max,
+          .presume_after = launch_.presume_after,
+          // The restart of a sidecar or a load balancer closes all sessions of a live worker.
+          .end_is_sign = !is_pooled_ && is_unproxied_ && tag_check_.keeps_session(),
+          .tag_seen = tag_check_.has_arrived(),
+          .reconnected = reconnected};
+}
+
+void Renewer::renew(TableGroup group) {
   // The server starts the lease later than this, however long the reply takes.
   const Clock::Time sent = BootClock::now();
-  const Renewed result = registry_.renew(table, will_freeze_);
-  if (result == Renewed::ended) {
+  const RenewalTerms terms = renewal_terms(group);
+  const std::vector<Renewal> renewals = registry_.renew(group, terms);
+  // A standby that has a later commit has this one too.
+  if (will_freeze_ && !terms.is_durable) {
+    registry_.renew(group.first(1), renewal_terms(group.first(1)));
+  }
+  for (std::size_t at = 0; at < group.size(); ++at) {
+    apply(tables_.at(group[at].name), renewals[at], sent);
+  }
+  publish();
+}
+
+void Renewer::apply(Registration& registration, const Renewal& renewal, Clock::Time sent) {
+  const std::string& table = registration.table.name;
+  if (renewal.result == Renewed::ended) {
     lease_.lose("its lease has expired, and its jobs may run elsewhere");
-  } else if (result != Renewed::missing) {
+  } else if (renewal.result == Renewed::forfeited) {
+    lease_.lose("it was presumed dead, and one of its jobs has been requeued");
+  } else if (renewal.result != Renewed::missing) {
     registration.lease_end = sent + launch_.lease;
     registration.can_expire = will_freeze_;
-    registration.release_due = result == Renewed::release_due;
-    publish();
+    registration.release_due = renewal.result == Renewed::release_due;
+    registration.is_witness = renewal.is_witness;
+    registration.breaks = registry_.breaks();
   } else if (registration.can_expire && BootClock::now() >= registration.lease_end) {
     lease_.lose(fmt::format("its lease has lapsed, and its row in {} is missing", table));
   } else {
@@ -175,39 +303,58 @@ void Renewer::renew(const std::string& table) {
 void Renewer::take_stops() {
   std::vector<Lease::Stop> stops;
   const auto ask_all = [&] {
-    for (const auto& [table, registration] : tables_) {
-      if (!registration.has_stops) continue;
-      try {
-        if (auto stop = registry_.take_stop(table, is_stopping_)) stops.push_back(std::move(*stop));
-      } catch (const StoreError& error) {
-        warn(fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
-      }
-    }
+    in_groups([](const Registration& each) { return each.table.has_stops; },
+              [&](TableGroup group) {
+                std::ranges::move(registry_.take_stops(group, is_stopping_),
+                                  std::back_inserter(stops));
+              },
+              [this](const std::string& table, const StoreError& error) {
+                warn(fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
+              });
   };
   ask_all();
   if (!stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1) ask_all();
   for (Lease::Stop& stop : stops) lease_.request_stop(std::move(stop));
 }
 
+void Renewer::witness() {
+  const bool is_due = witness_at_ && BootClock::now() >= *witness_at_;
+  witness_at_.reset();
+  in_groups(
+      [&](const Registration& each) {
+        return each.table.can_presume && (each.is_witness || is_due);
+      },
+      [this](TableGroup group) {
+        const std::optional<Milliseconds> wait = registry_.witness(group);
+        if (!wait || *wait >= launch_.renewal_interval()) return;
+        witness_at_ =
+            earliest_time(witness_at_, BootClock::now() + std::max(*wait, Milliseconds(250)));
+      },
+      [this](const std::string& table, const StoreError& error) {
+        warn(fmt::format("cannot check on the other workers in {}: {}", table, error.what()));
+      });
+}
+
 // These are separate statements, so that their errors cannot undo a renewal.
 void Renewer::follow_up() {
-  std::vector<std::string> names;
+  std::vector<IncarnationTable> registered_in;
   try {
     record_predecessors(launch_, registry_);
-    for (auto& [table, registration] : tables_) {
-      clean_up(table, registration);
-      names.push_back(table);
+    for (auto& [name, registration] : tables_) {
+      clean_up(registration);
+      registered_in.push_back(registration.table);
     }
     if (lease_.is_tagged_session_awaited()) {
       lease_.report_tagged_session(registry_.sessions().tagged);
     }
-    tag_check_.run(names);
+    tag_check_.run(registered_in, is_pooled_);
   } catch (const StoreError& error) {
     warn(fmt::format("cannot check the worker's sessions: {}", error.what()));
   }
 }
 
-void Renewer::clean_up(const std::string& table, Registration& registration) {
+void Renewer::clean_up(Registration& registration) {
+  const std::string& table = registration.table.name;
   try {
     if (std::exchange(registration.release_due, false) && !registry_.release(table).empty()) {
       // Terminated sessions need a moment to exit.
@@ -215,7 +362,7 @@ void Renewer::clean_up(const std::string& table, Registration& registration) {
       registry_.release(table);
     }
     if (BootClock::now() >= registration.prune_at) {
-      registration.prune_at = BootClock::now() + std::chrono::hours(1);
+      registration.prune_at = BootClock::now() + jittered(std::chrono::hours(1));
       registry_.prune(table);
     }
   } catch (const StoreError& error) {

@@ -52,6 +52,11 @@ bool is_rejected_login(const StoreError& error) {
              error, {"authentication", "password", "pg_hba.conf", "may not log in", "certificate"});
 }
 
+bool is_connection_failure(const StoreError& error) {
+  return error.sqlstate().empty() || error.in_doubt() || is_read_only_failure(error) ||
+         error.code() == StoreCode::shutting_down || error.sqlstate().starts_with("08");
+}
+
 std::string remedy_unless_outage(const StoreError& error, const ConnectionOptions& database,
                                  bool is_pooled) {
   // A failover passes through these states, and must kill no worker.

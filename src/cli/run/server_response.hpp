@@ -17,6 +17,8 @@ std::string connection_setting(const ConnectionOptions& database, std::string_vi
 // A switchover can leave sessions open on a server that has become read-only.
 bool is_read_only_failure(const StoreError& error);
 bool is_rejected_login(const StoreError& error);
+// Whether the error concerns the connection or the whole server, and not one statement.
+bool is_connection_failure(const StoreError& error);
 
 // What the user can do about `error`, or empty if it is an outage. It may try to connect.
 std::string remedy_unless_outage(const StoreError& error, const ConnectionOptions& database,

@@ -94,11 +94,11 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
   if (launch_.stop_timeout == Milliseconds(0)) {
     const Clock::Time since = *command_ended_at_ + std::chrono::milliseconds(500);
     const auto absent_until = lease_.await_tagged_session(since);
-    if (absent_until && *absent_until >= since + 2 * launch_.lease) {
-      return {
-          "its command has exited, and no remaining process has had a database session for two "
-          "leases; --stop-timeout sets another limit",
-          std::nullopt};
+    if (absent_until && *absent_until >= since + launch_.leftover_limit()) {
+      return {fmt::format("its command has exited, and no remaining process has had a database "
+                          "session for {}; --stop-timeout sets another limit",
+                          ql3::to_text(launch_.leftover_limit())),
+              std::nullopt};
     }
   }
   return {{}, now + std::chrono::milliseconds(500)};

@@ -17,37 +17,55 @@ constexpr std::chrono::seconds wait_without_session{60};
 
 }  // namespace
 
-void TagCheck::run(const std::vector<std::string>& tables) {
+void TagCheck::run(TableGroup tables, bool is_pooled) {
   const Clock::Time now = BootClock::now();
   const Clock::Length age = now - launch_.self.started;
-  if (arrived_ || tables.empty() || age < wait_with_untagged_session || now < next_) return;
+  const bool awaits_session = launch_.presume_after && !is_pooled && !keeps_session_;
+  if ((arrived_ && !awaits_session) || tables.empty() || now < next_) return;
 
   const TaggedSessions sessions = registry_.sessions();
-  const bool is_overdue = sessions.untagged || sessions.other_login || age >= wait_without_session;
+  keeps_session_ = sessions.lasting;
+  if (age >= wait_without_session || warned_) next_ = now + wait_without_session;
+  if (arrived_) return;
+
+  const bool is_overdue =
+      age >= wait_without_session ||
+      (age >= wait_with_untagged_session && (sessions.untagged || sessions.other_login));
   // A worker that connects for each statement is seen only by its jobs.
-  const auto has_job = [this](const std::string& table) { return registry_.has_job(table); };
+  const auto has_job = [this](const IncarnationTable& table) {
+    return registry_.has_job(table.name);
+  };
   arrived_ = sessions.tagged || (is_overdue && std::ranges::any_of(tables, has_job));
   if (arrived_) {
-    if (warned_) log::info("the worker's tag has reached the database");
-    if (sessions.other_address) {
-      log::warn(
-          "the worker connects from another address than ql3 run; if that is a pooler, its jobs "
-          "are protected only with application_name_add_host = 1 in PgBouncer, or with "
-          "--trust-pooler");
-    }
-  } else if (warned_) {
-    next_ = now + wait_without_session;
-  } else if (sessions.other_login) {
-    warned_ = true;
+    report_arrival(sessions, is_pooled);
+  } else if (is_overdue && !warned_) {
+    report_absence(sessions);
+  }
+}
+
+void TagCheck::report_arrival(const TaggedSessions& sessions, bool is_pooled) const {
+  if (warned_) log::info("the worker's tag has reached the database");
+  if (sessions.other_address) {
+    log::warn(
+        "the worker connects from another address than ql3 run; if that is a pooler, its jobs "
+        "are protected only with application_name_add_host = 1 in PgBouncer, or with "
+        "--trust-pooler");
+  } else if (!is_pooled || sessions.suffixed || !sessions.tagged) {
+    log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+  }
+}
+
+void TagCheck::report_absence(const TaggedSessions& sessions) {
+  warned_ = true;
+  if (sessions.other_login) {
     log::warn(
         "the worker is unprotected: it connects as another role or to another database than "
         "ql3 run; set --dsn or QL3_DSN to the worker's");
-  } else if (is_overdue) {
-    warned_ = true;
-    const char* const url = std::getenv("DATABASE_URL");
-    log::warn("the worker is unprotected until a connection has the application_name {}: {}",
-              launch_.self.tag, tag_remedy(sessions.untagged_name, url == nullptr ? "" : url));
+    return;
   }
+  const char* const url = std::getenv("DATABASE_URL");
+  log::warn("the worker is unprotected until a connection has the application_name {}: {}",
+            launch_.self.tag, tag_remedy(sessions.untagged_name, url == nullptr ? "" : url));
 }
 
 }  // namespace ql3::cli::wrapper

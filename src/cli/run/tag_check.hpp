@@ -1,4 +1,5 @@
-// Warns if the worker's connections lack its tag, because its jobs are then unprotected.
+// Follows whether the worker's connections carry its tag, because otherwise its jobs are
+// unprotected.
 #pragma once
 
 #include <string>
@@ -13,13 +14,23 @@ class TagCheck {
  public:
   TagCheck(const Launch& launch, Registry& registry) : launch_(launch), registry_(registry) {}
 
-  // Call it after each renewal. It does nothing once the tag has arrived. Throws StoreError.
-  void run(const std::vector<std::string>& tables);
+  // Call it after each renewal. It does nothing once it has seen all that matters, and logs once
+  // whether the worker is protected. Throws StoreError.
+  void run(TableGroup tables, bool is_pooled);
+
+  bool has_arrived() const { return arrived_; }
+  // Whether the worker was seen to keep a direct session open. Only then does it mean anything that
+  // the worker has none: another worker may open a connection for each statement.
+  bool keeps_session() const { return keeps_session_; }
 
  private:
+  void report_arrival(const TaggedSessions& sessions, bool is_pooled) const;
+  void report_absence(const TaggedSessions& sessions);
+
   const Launch& launch_;
   Registry& registry_;
   bool arrived_ = false;
+  bool keeps_session_ = false;
   bool warned_ = false;
   Clock::Time next_ = {};
 };

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/job_type.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/worker.hpp"
 #include "core/names.hpp"
 
@@ -29,11 +30,9 @@ std::string probe_reason(const TargetReport& report, std::string_view separator 
 }
 
 std::string wrapped_worker_name(const JobFacts& facts) {
-  const auto columns = nlohmann::json::parse(facts.columns, nullptr, false);
-  const auto host = columns.find("incarnation_host");
-  if (host != columns.end() && host->is_string()) return "on " + host->get<std::string>();
   const Worker worker = worker_of_columns(facts.columns);
-  return worker.host.empty() ? worker.incarnation : "on " + worker.host;
+  const std::string& host = worker.wrapper_host.empty() ? worker.host : worker.wrapper_host;
+  return host.empty() ? worker.incarnation : "on " + host;
 }
 
 std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
@@ -47,6 +46,10 @@ std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
     if (evidence.contains("exit_status")) {
       return fmt::format("{} exited with status {}", worker, evidence["exit_status"].dump());
     }
+    if (!presumption_rule(report.note).empty()) {
+      return worker + report.note.substr(report.note.find(" is presumed dead"));
+    }
+    return fmt::format("{} is gone{}", worker, probe_reason(report));
   }
   return "its worker is gone" + probe_reason(report);
 }

@@ -13,6 +13,7 @@
 
 #include "cli/log.hpp"
 #include "cli/supervise/job_metrics.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
 
 namespace ql3::cli {
 
@@ -41,6 +42,8 @@ struct Metrics::Registered {
   Counters& passes = counters(*registry, "ql3_passes_total", "Passes, by result");
   Counters& targets = counters(*registry, "ql3_targets_total", "Claims that ended, by outcome");
   Counters& verdicts = counters(*registry, "ql3_verdicts_total", "Probe responses, by verdict");
+  Counters& presumed = counters(*registry, "ql3_presumed_total",
+                                "Jobs recovered because their worker was presumed dead, by rule");
   Counters& fenced =
       counters(*registry, "ql3_fenced_total",
                "Lost claims: late = expired by the local clock, refused = rejected by the server");
@@ -91,6 +94,10 @@ void Metrics::count(int cell, const PassReport& report) {
         .Increment();
     if (!one.verdict.empty()) {
       to.verdicts.Add({{"cell", number}, {"kind", one.kind}, {"verdict", one.verdict}}).Increment();
+    }
+    const std::string rule(presumption_rule(one.note));
+    if (one.end == TargetEnd::concluded && !rule.empty()) {
+      to.presumed.Add({{"cell", number}, {"kind", one.kind}, {"rule", rule}}).Increment();
     }
     if (one.end == TargetEnd::fenced) {
       to.fenced.Add({{"cell", number}, {"cause", one.late ? "late" : "refused"}}).Increment();

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/output.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
 
 namespace ql3::cli {
 
@@ -61,6 +62,9 @@ std::string pass_json(int cell, int pass, const std::string& owner, const PassRe
                                {"outcome", to_text(target.end)},
                                {"listed", target.listed},
                                {"note", target.note}});
+    if (const std::string_view rule = presumption_rule(target.note); !rule.empty()) {
+      json["targets"].back()["presumed"] = rule;
+    }
   }
   return json_text(json);
 }

@@ -63,7 +63,7 @@ void add_healthy_row(std::vector<TopRow>& rows, const oncall::Job& job) {
   auto row = find_job_row(rows, job);
   if (row == rows.end()) {
     row = rows.insert(
-        row, {job.state, job.kind, job.id, {}, job.version, 0, {}, "worker " + job.worker.name});
+        row, {job.state, job.kind, job.id, {}, job.version, 0, {}, "worker " + job.worker.text()});
     row->is_healthy = true;
   }
   row->type = job.type;

@@ -19,7 +19,7 @@ Values values_of(const oncall::Job& job) {
           {"type", job.type},
           {"has_type", !job.type.empty()},
           {"age", age_text(job)},
-          {"worker", job.worker.name},
+          {"worker", job.worker.text()},
           {"reason", job.reason},
           {"run", job.run_id},
           {"checked", oncall::ago(job.check_age)},

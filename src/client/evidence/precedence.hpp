@@ -65,6 +65,14 @@ inline constexpr EvidenceRank evidence_ranks[] = {
     // The death is only inferred, from the node's heartbeat or from an operator's taint.
     {Sign::pod_gone, Verdict::not_running, "`kubernetes:`",
      "The pod is gone without a final status, and its node must have stopped it"},
+
+    // With a supervisor on each host, only one can see that a silent wrapper's worker still runs.
+    {Sign::process_elsewhere, Verdict::unknown, "`process:`",
+     "The wrapper is silent, but the supervisor on its host has since seen the process"},
+
+    // Not evidence: a lost host and a host that is cut off look the same. The user asked for it.
+    {Sign::presumed_dead, Verdict::not_running, "`ql3 run`",
+     "The wrapper is presumed dead, under `--presume-dead`"},
 };
 
 // The answer of the strongest evidence. If there is none, the first unknown answer from a source

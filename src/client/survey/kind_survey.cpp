@@ -32,6 +32,7 @@ std::string worker_label(const std::string& identity) {
   const Worker worker = worker_of_columns(identity);
   if (worker.pid != 0) return fmt::format("{}:{}", worker.host, worker.pid);
   if (!worker.pod.empty()) return worker.pod;
+  if (!worker.wrapper_host.empty()) return "on " + worker.wrapper_host;
   if (!worker.incarnation.empty()) return worker.incarnation;
   return identity == "{}" ? "(unidentified)" : identity;
 }

@@ -17,11 +17,13 @@ enum class Sign {
   wrapper_exit,
   lease_held,
   lease_expired,
+  presumed_dead,
   // From `process:`.
   process_running,
   process_exit,
   process_missing,
   process_unseen,
+  process_elsewhere,
   // From `kubernetes:`.
   pod_running,
   container_exit,

@@ -30,6 +30,25 @@ std::string pid_namespace_column(const nlohmann::json& row) {
   return namespace_number(normalized_id(text_column(row, "pid_namespace")));
 }
 
+Silence silence_column(const nlohmann::json& row) {
+  Silence silence;
+  const auto found = row.find("incarnation_silence");
+  if (found == row.end() || !found->is_object()) return silence;
+  const auto flag = [&](const char* key) { return found->contains(key) && found->at(key) == true; };
+  const std::string awaits = text_column(*found, "awaits");
+  if (awaits == "release") silence.awaits = Silence::Awaits::release;
+  if (awaits == "lease") silence.awaits = Silence::Awaits::lease;
+  if (awaits == "presumption") silence.awaits = Silence::Awaits::presumption;
+  if (awaits == "operator") silence.awaits = Silence::Awaits::operator_action;
+  silence.since = unix_time(text_column(*found, "since"));
+  silence.after = std::chrono::seconds(natural_column(*found, "after").value_or(0));
+  silence.has_witness = flag("witness");
+  silence.outlived = flag("outlived");
+  silence.is_sole = flag("sole");
+  silence.rule = text_column(*found, "rule");
+  return silence;
+}
+
 }  // namespace
 
 std::optional<UnixTime> unix_time(const std::string& time) {
@@ -88,6 +107,8 @@ Worker worker_of_columns(const std::string& columns) {
   worker.incarnation = text_column(row, "incarnation");
   worker.incarnation_state = text_column(row, "incarnation_state");
   worker.incarnation_status = natural_column(row, "incarnation_status");
+  worker.wrapper_host = text_column(row, "incarnation_host");
+  worker.silence = silence_column(row);
   return worker;
 }
 

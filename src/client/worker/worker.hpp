@@ -13,6 +13,24 @@ namespace ql3 {
 // A wall-clock time, counted from 1970.
 using UnixTime = std::chrono::microseconds;
 
+// What a source of release 1.3.0 or later knows about a wrapper that has stopped renewing.
+struct Silence {
+  // What would end the doubt about the job.
+  enum class Awaits { unstated, release, lease, presumption, operator_action };
+
+  std::optional<UnixTime> since;  // its last renewal
+  Awaits awaits = Awaits::unstated;
+  std::chrono::seconds after{};  // the silence that a lease's expiry or a presumption takes
+  bool has_witness = false;      // another wrapper runs that can bring either about
+  bool outlived = false;         // the job was taken after the wrapper's end
+  bool is_sole = false;          // the end of the wrapper's container would settle the job
+  std::string rule;              // of a presumption
+
+  bool ends_by_itself() const { return awaits == Awaits::release || has_witness; }
+
+  bool operator==(const Silence&) const = default;
+};
+
 // An empty string or a PID of 0 means that the row does not provide the value.
 struct Worker {
   // From `worker_name` if that is not NULL, otherwise from `host` and `pid`.
@@ -37,10 +55,14 @@ struct Worker {
   std::string incarnation;
   std::string incarnation_state;
   std::optional<int> incarnation_status;
+  std::string wrapper_host;  // not `host`, because the worker's PID may be of another namespace
+  Silence silence;
 
   // Whether its wrapper has missed a renewal, and so may have frozen it.
   bool lease_overdue() const {
-    return incarnation_state == "lapsed" || incarnation_state == "expired";
+    const bool never_freezes = silence.awaits == Silence::Awaits::presumption ||
+                               silence.awaits == Silence::Awaits::operator_action;
+    return (incarnation_state == "lapsed" && !never_freezes) || incarnation_state == "expired";
   }
 
   bool operator==(const Worker&) const = default;

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <sys/wait.h>
 
@@ -10,6 +11,8 @@
 namespace ql3 {
 
 namespace {
+
+constexpr std::string_view presumed_dead_phrase = "is presumed dead";
 
 // History keeps only the evidence of a conclusion, and `ql3 explain` shows its summary.
 ProbeAnswer incarnation_ended(const std::string& reason, nlohmann::json evidence) {
@@ -38,7 +41,62 @@ ProbeAnswer inferred_lease_expiry(const std::string& tag) {
                            evidence);
 }
 
+ProbeAnswer presumed_death(const std::string& tag, const Silence& silence) {
+  nlohmann::json evidence = {{"incarnation", tag}, {"ended", "presumed"}, {"observed", false}};
+  std::string reason = fmt::format("worker {} {}", tag, presumed_dead_phrase);
+  if (silence.rule == "closed") {
+    reason += R"( by the rule "closed": all its connections have been closed for 7 s)";
+  } else if (silence.rule == "silent") {
+    reason +=
+        fmt::format(R"( by the rule "silent": it has been silent for {} s)", silence.after.count());
+  }
+  if (!silence.rule.empty()) evidence["rule"] = ascii_text(clean_text(silence.rule, 20));
+  return incarnation_ended(reason, evidence);
+}
+
+// Whether the job will recover by itself, and otherwise what it needs.
+std::string outlook_of_silence(const Silence& silence) {
+  const auto seconds = silence.after.count();
+  switch (silence.awaits) {
+    case Silence::Awaits::release:
+      return "has ended; the job recovers by itself once the worker's database sessions are idle "
+             "and a ql3 run of the same role is running";
+    case Silence::Awaits::lease:
+      return fmt::format("is not renewing its lease; the job {}",
+                         silence.has_witness
+                             ? fmt::format("recovers by itself after {} s of silence", seconds)
+                             : "will not recover until another ql3 run of the same role has run "
+                               "for " +
+                                   std::to_string(seconds) + " s");
+    case Silence::Awaits::presumption:
+      return silence.has_witness
+                 ? fmt::format(
+                       "is silent; the job recovers by itself once none of the worker's "
+                       "connections has been active for {} s",
+                       seconds)
+                 : "is silent; the job will not recover until another worker of the same role "
+                   "runs under ql3 run --presume-dead";
+    case Silence::Awaits::operator_action:
+      return silence.outlived
+                 ? "took this job after its ql3 run had ended or gone silent, so the job will not "
+                   "recover by itself"
+                 : "is silent and has recorded no exit; without --presume-dead, the job will not "
+                   "recover by itself";
+    case Silence::Awaits::unstated: break;
+  }
+  return "is not renewing its lease and is not released yet; under --no-freeze, the job will not "
+         "recover by itself, and under the lease it needs a running ql3 run of the same role";
+}
+
 }  // namespace
+
+std::string_view presumption_rule(std::string_view note) {
+  const std::size_t phrase = note.find(presumed_dead_phrase);
+  if (phrase == std::string_view::npos || note.find("worker ql3:") > phrase) return {};
+  const std::size_t start = note.find('"', phrase);
+  if (start == std::string_view::npos) return "unstated";
+  return note.substr(start + 1, note.find('"', start + 1) - start - 1);
+}
 
 std::optional<Evidence> incarnation_evidence(const Worker& worker) {
   if (worker.incarnation.empty()) return std::nullopt;
@@ -48,15 +106,16 @@ std::optional<Evidence> incarnation_evidence(const Worker& worker) {
     return Evidence{Sign::wrapper_exit, observed_wrapper_exit(tag, worker.incarnation_status)};
   }
   if (state == "expired") return Evidence{Sign::lease_expired, inferred_lease_expiry(tag)};
+  if (state == "presumed")
+    return Evidence{Sign::presumed_dead, presumed_death(tag, worker.silence)};
   if (state == "running") {
     return Evidence{Sign::lease_held,
                     {Verdict::running, Why::none, "ql3 run holds the lease of worker " + tag, {}}};
   }
   // Both conditions can end by themselves, so neither may lead to parking the job.
   if (state == "lapsed") {
-    return Evidence{Sign::none, no_answer("worker " + tag +
-                                          " is not renewing its lease and is not released yet; "
-                                          "releasing it needs a running ql3 run of the same role")};
+    return Evidence{Sign::none, no_answer(fmt::format("worker {} {}", tag,
+                                                      outlook_of_silence(worker.silence)))};
   }
   return Evidence{Sign::none, no_answer("worker " + tag +
                                         " is not registered; ql3 run must connect to this database "

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "client/worker/evidence.hpp"
 
@@ -9,7 +10,11 @@ namespace ql3 {
 
 // Nothing if the job has no tag. not_running covers the worker's whole process tree. running only
 // means that the wrapper is alive: another probe may still find that the job's own process died.
-// Never use this for a dispatch: an expired lease says nothing about an external action.
+// Never use this for a dispatch: an expired lease or a presumption says nothing about an external
+// action.
 std::optional<Evidence> incarnation_evidence(const Worker& worker);
+
+// "closed" or "silent" if the note of a verdict is that of a presumption, and otherwise empty.
+std::string_view presumption_rule(std::string_view note);
 
 }  // namespace ql3

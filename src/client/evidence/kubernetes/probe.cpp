@@ -11,6 +11,7 @@
 #include "client/evidence/kubernetes/cluster.hpp"
 #include "client/evidence/kubernetes/matching.hpp"
 #include "client/evidence/kubernetes/rules.hpp"
+#include "client/evidence/kubernetes/wrapper_pod.hpp"
 #include "client/worker/answers.hpp"
 
 namespace ql3::kube {
@@ -248,7 +249,22 @@ class PodWorkerProbe final : public EvidenceSource {
   }
 
   std::vector<Evidence> gather(std::span<const Worker> workers, const WorkerCheck& how) override {
-    return PodCheck(*cluster_, scopes_, all_workers_, how, created_).run(workers);
+    std::vector<Worker> asked(workers.begin(), workers.end());
+    std::vector<std::size_t> wrapped;
+    for (std::size_t at = 0; at < workers.size(); ++at) {
+      if (auto wrapper = wrapper_as_pod(workers[at])) {
+        asked.push_back(std::move(*wrapper));
+        wrapped.push_back(at);
+      }
+    }
+    std::vector<Evidence> found =
+        PodCheck(*cluster_, scopes_, all_workers_, how, created_).run(asked);
+    for (std::size_t at = 0; at < wrapped.size(); ++at) {
+      add_wrapper_pod(workers[wrapped[at]], std::move(found[workers.size() + at]),
+                      found[wrapped[at]]);
+    }
+    found.resize(workers.size());
+    return found;
   }
 
   std::shared_ptr<void> subscribe(std::function<void()> wake) override {

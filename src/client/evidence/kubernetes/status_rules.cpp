@@ -141,8 +141,8 @@ Finding judge_vanished(const Node& node, PodSighting& pod, UnixTime read_at, Dur
                    "node.kubernetes.io/out-of-service");
     case Node::State::deleted:
       return doubt(Is::unclear,
-                   "was deleted without reporting its exit: use ql3 requeue. Only the lease of "
-                   "ql3 run recovers such a job automatically");
+                   "was deleted without reporting its exit: use ql3 requeue. Only "
+                   "--presume-dead or the lease of ql3 run recovers such a job automatically");
     case Node::State::forbidden:
       return doubt(Is::unclear, "cannot be read: grant get and list on nodes");
     case Node::State::unavailable: return doubt(Is::unavailable, "has not been read yet");

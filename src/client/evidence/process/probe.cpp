@@ -42,9 +42,24 @@ std::string unseen_key(const Worker& worker) {
   return fmt::format("unseen:{}:{}", worker.pid, clean_text(worker.incarnation, 100));
 }
 
+std::string outliving_key(const Worker& worker) {
+  return fmt::format("outliving:{}:{}", worker.silence.since.value_or(UnixTime()).count(),
+                     clean_text(worker.incarnation, 100));
+}
+
+bool is_seen_outliving_wrapper(const Worker& worker, WorkerMemory& memory) {
+  return std::ranges::any_of(memory.sightings(outliving_key(worker)), [&](const Sighting& seen) {
+    return memory.supervisor_may_run(seen.place);
+  });
+}
+
 // With a supervisor on each host, the others see only the lease, and would report the job of a dead
 // child as alive. They take the word of the supervisor that looked for its process.
 Evidence out_of_scope_evidence(const Worker& worker, ProbeAnswer answer, WorkerMemory& memory) {
+  if (worker.pid > 0 && worker.incarnation_state == "presumed" &&
+      is_seen_outliving_wrapper(worker, memory)) {
+    return {Sign::process_elsewhere, std::move(answer)};
+  }
   if (worker.pid <= 0 || worker.incarnation_state != "running" ||
       memory.sightings(unseen_key(worker)).empty()) {
     return {Sign::none, std::move(answer)};
@@ -162,6 +177,9 @@ class ProcessWorkerProbe final : public EvidenceSource {
     if (ruling.sign == Sign::process_unseen &&
         std::ranges::none_of(round.host.namesakes, supervised)) {
       memory.record(unseen_key(worker), {place_.id(), "{}"});
+    }
+    if (ruling.sign == Sign::process_running && worker.silence.since) {
+      memory.record(outliving_key(worker), {place_.id(), "{}"});
     }
     for (const LiveProcess& process : ruling.candidates) exits_.watch(process.pid);
     return {ruling.sign, std::move(ruling.answer)};

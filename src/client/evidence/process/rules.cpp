@@ -248,8 +248,9 @@ class ProcessCase {
                       process_identity_advice));
     }
     // A wrapper that has not ended is a hint that the name does not mean what it seems to.
-    const bool wrapper_may_run =
-        worker_.incarnation_state == "running" || worker_.incarnation_state == "lapsed";
+    const bool wrapper_may_run = worker_.incarnation_state == "running" ||
+                                 worker_.incarnation_state == "lapsed" ||
+                                 worker_.incarnation_state == "presumed";
     if (wrapper_may_run && !seen_anywhere()) {
       return no_answer(fmt::format(
           "process {} was never seen on {}, but its ql3 run has not ended: the process died early, "
