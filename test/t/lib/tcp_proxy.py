@@ -23,7 +23,12 @@ class TcpProxy:
         self.accepted, self.clients = 0, []
         self.listener = socket.create_server(("127.0.0.1", 0), backlog=200)
         self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
+        threading.Thread(target=self.accept, args=(self.listener,), daemon=True).start()
+
+    def listen_at(self, path):
+        """Also accepts connections on this Unix socket."""
+        listener = socket.create_server(path, family=socket.AF_UNIX)
+        threading.Thread(target=self.accept, args=(listener,), daemon=True).start()
 
     def move(self, stage):
         """New connections reach this server."""
@@ -67,10 +72,10 @@ class TcpProxy:
             except OSError:
                 pass
 
-    def accept(self):
+    def accept(self, listener):
         while True:
             try:
-                client, _ = self.listener.accept()
+                client, _ = listener.accept()
             except OSError:
                 return
             self.accepted += 1
