@@ -18,6 +18,7 @@ from wrapped import until as wait_until
 T = 30
 TABLE = ("--running", "status = 'running'", "--requeue", "status = 'queued'")
 INCARNATIONS = "ql3_queue_jobs.ql3_jobs_incarnations"
+RENEWED = "renewed_at > started_at + interval '2 s'"
 WORKER = Path(__file__).with_name("worker.py")
 numbers = itertools.count()
 servers_lock = threading.RLock()
@@ -178,7 +179,9 @@ class Rig:
             try:
                 self.session = self.session or Session(dsn_of(self.server, database=self.name))
                 return [self.session.value(statement, *values)]
-            except (psycopg2.OperationalError, psycopg2.InterfaceError):
+            except psycopg2.Error:
+                if self.session and not self.session.connection.closed:
+                    raise
                 self.session = None
                 return None
         return until(attempt, "the server")[0]
@@ -231,8 +234,8 @@ class Rig:
         self.victim = self.host("victim", habit, route, **options)
         until(lambda: habit == "idle" or self.runs(), "the job to start")
         peers = [self.host("peer", route=peer_route), self.host("bystander", "idle")] if self.several else []
-        self.settle(self.victim, sign or ("tag_seen" if route else "backend IS NOT NULL"))
-        self.peers = [self.settle(peer, "tag_seen") for peer in peers]
+        self.settle(self.victim, sign or (RENEWED if route else "backend IS NOT NULL"))
+        self.peers = [self.settle(peer, RENEWED) for peer in peers]
         return self.victim
 
     def event(self):

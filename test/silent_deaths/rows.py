@@ -89,8 +89,7 @@ def log_in_through_set_role(rig):
 @row()
 def container_killed_with_set_role(rig):
     log_in_through_set_role(rig.open())
-    container = rig.cast()
-    container.vanish()
+    rig.cast().vanish()
     rig.event()
     rig.expect_rerun("closed")
 
