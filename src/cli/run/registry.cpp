@@ -242,6 +242,14 @@ void Registry::record_exit(const std::string& table, const Incarnation& incarnat
   call(table, "exit($1::text, $2::integer)", {incarnation.tag, std::to_string(wait_status)});
 }
 
+// Only the renewal tells every role whether a row exists. After the exit, it renews nothing.
+bool Registry::knows_ended(const std::string& table, const Incarnation& incarnation,
+                           int wait_status) {
+  record_exit(table, incarnation, wait_status);
+  return call(table, "renew($1::text, false) <> 'missing'", {incarnation.tag}).boolean(0, 0) ||
+         call(table, "has_job($1::text) IS TRUE", {incarnation.tag}).boolean(0, 0);
+}
+
 std::vector<std::string> Registry::release(const std::string& table) {
   const Result result = call(table, "release()", {});
   std::vector<std::string> waiting;

@@ -82,6 +82,8 @@ class Registry {
   // Checks on the late wrappers, and returns the time until the next may be presumed dead.
   std::optional<Milliseconds> witness(TableGroup tables);
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
+  // Whether the table has the incarnation, or a job names it. Records its exit in the first case.
+  bool knows_ended(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Returns the tags that still wait for sessions to end.
   std::vector<std::string> release(const std::string& table);
   void prune(const std::string& table);
