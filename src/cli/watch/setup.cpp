@@ -37,6 +37,7 @@ class SourceSetup {
     std::vector<SourceName> sources = registered();
     std::erase_if(sources, [&](const SourceName& source) { return !is_selected(source.kind); });
     if (sources.empty()) throw_nothing_found();
+    presets::require_room_for(sources.size());
     if (bridged_) bypass_aliases(sources);
     if (only_said(request_.consent.dry_run, "install nothing and start to supervise")) return {};
     return sources;
@@ -87,7 +88,8 @@ class SourceSetup {
   }
 
   std::optional<SourceName> registration_of(const std::string& kind) {
-    for (const SourceName& source : registered()) {
+    if (!registrations_) registrations_ = registered();
+    for (const SourceName& source : *registrations_) {
       if (source.kind == kind) return source;
     }
     return std::nullopt;
@@ -118,8 +120,14 @@ class SourceSetup {
     if (!request_.queue.table.name.empty()) {
       any = add_preset(own_table(), consent);
     } else if (request_.view.empty()) {
-      for (const presets::Queue& queue : presets::detect_queues(queue_)) {
-        if (is_usable(queue) && add_preset(queue, consent)) any = true;
+      std::vector<presets::Queue> queues = presets::detect_queues(queue_);
+      const auto attached = std::ranges::count_if(queues, &presets::Queue::installed_revision);
+      std::erase_if(queues, [&](const presets::Queue& each) { return !is_usable(each); });
+      if (const auto added = std::ranges::count(queues, 0, &presets::Queue::installed_revision)) {
+        presets::require_room_for(static_cast<std::size_t>(attached + added));
+      }
+      for (const presets::Queue& queue : queues) {
+        if (add_preset(queue, consent)) any = true;
       }
     } else {
       any = add_source(own_source(), consent);
@@ -209,6 +217,7 @@ class SourceSetup {
       attach(queue, consent);
     }
     if (!bridged_) return is_new;
+    if (queue.installed_revision != 0) return add_source(name_of(queue), consent) || is_new;
     // A second queue of the same preset gets its kind only when it is installed.
     const std::vector<presets::Queue> now = presets::detect_queues(queue_);
     const auto same = std::ranges::find_if(now, [&](const presets::Queue& each) {
@@ -245,6 +254,8 @@ class SourceSetup {
       const SourceName moved = std::exchange(source, *known);
       source.view = moved.view;
       source.transition = moved.transition;
+    } else {
+      presets::require_room_for(registrations_.value().size() + 1);
     }
     const std::string script =
         bridged_
@@ -263,6 +274,7 @@ class SourceSetup {
       fmt::print("\n{}", script);
     } else {
       queue_.run(script, act_limit);
+      registrations_.value().push_back(source);
     }
     return true;
   }
@@ -292,6 +304,7 @@ class SourceSetup {
   const bool bridged_;
   Connection queue_;
   presets::InstallSummary summary_;
+  std::optional<std::vector<SourceName>> registrations_;  // reading them takes a query for each
 };
 
 }  // namespace

@@ -27,6 +27,7 @@ DatabaseTime Bridge::read_clock() {
 SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& from) {
   const Source& source = sources_.at(kind);
   findings_.note_survey(kind);
+  if (!from.id) source.batch.begin_round();
   return read_surveyed_workers(
       read(source, Findings::Read::workers,
            Source::batch_settings(from) +

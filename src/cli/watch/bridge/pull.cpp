@@ -105,13 +105,14 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
   nlohmann::json healthy = {{"oldest", nlohmann::json::array()},
                             {"workers", nlohmann::json::object()}};
   std::int64_t alive = 0, others = 0;
+  source.batch.begin_round();
   for (SurveyPosition from;;) {
     const std::int64_t room = options.mirrors_all
-                                  ? Source::batch_size
+                                  ? BatchSize::largest
                                   : std::max<std::int64_t>(mirrored_jobs_max - others, 0);
     // The oldest rows that were not seen yet. A row beyond them is merely transferred again.
     const auto known =
-        std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * Source::batch_size));
+        std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * BatchSize::largest));
     values["batch"] = source.batch_tables(from);
     values["room"] = std::to_string(room);
     values["oldest_room"] = std::to_string(from.id ? 0 : oldest_healthy_jobs_max);

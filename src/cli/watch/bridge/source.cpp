@@ -31,7 +31,7 @@ std::string select_batch(const Source& source, const std::string& columns,
                              source.types.at("id"));
   }
   return fmt::format("SELECT {} FROM {} AS s WHERE {} ORDER BY s.lost_at, s.id LIMIT {}", columns,
-                     source.view, condition, Source::batch_size);
+                     source.view, condition, source.batch.jobs());
 }
 
 column_sort sort_of_column(const Source& source, const std::string& column) {
@@ -82,7 +82,7 @@ std::string Source::batch_settings(const SurveyPosition& from) {
 
 std::string Source::workers_query(const SurveyPosition& from) const {
   const worker_grouping grouping = grouping_of(*this);
-  return on_batch(workers_of_batch(grouping.key, grouping.group_by, std::to_string(batch_size)),
+  return on_batch(workers_of_batch(grouping.key, grouping.group_by, std::to_string(batch.jobs())),
                   *this, from);
 }
 
@@ -99,7 +99,7 @@ std::string Source::batch_tables(const SurveyPosition& from) const {
   return fmt::format(
       "batch AS MATERIALIZED ({}), batch_end AS MATERIALIZED ("
       "SELECT to_jsonb(lost_at) #>> '{{}}' AS lost_at, id::text FROM batch OFFSET {})",
-      select_batch(*this, grouping_of(*this).columns.c_str(), from), batch_size - 1);
+      select_batch(*this, grouping_of(*this).columns.c_str(), from), batch.jobs() - 1);
 }
 
 std::string Source::by_worker(const std::string& aggregates) const {

@@ -7,14 +7,13 @@
 #include <vector>
 
 #include "cli/control/registration.hpp"
+#include "cli/watch/bridge/batch_size.hpp"
 #include "cli/watch/bridge/remote.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {
 
 struct Source : SourceName {
-  // The jobs that one statement reads, in the order of lost_at and id.
-  static constexpr int batch_size = 20'000;
   // Two columns with the position after the batch. They are NULL after the last one.
   static constexpr const char* next_position =
       "(SELECT lost_at FROM batch_end), (SELECT id FROM batch_end)";
@@ -22,6 +21,9 @@ struct Source : SourceName {
   std::map<std::string, std::string> types;  // by column
   std::vector<std::string> columns;          // beyond the required five
   bool has_start_time = false;               // started_at is a timestamptz
+  // The jobs that one statement reads, in the order of lost_at and id. Each reader has its own
+  // copy.
+  mutable BatchSize batch = {};
 
   bool has(const std::string& column) const { return types.contains(column); }
   // Whether the built-in probes can find a job's worker.

@@ -171,7 +171,10 @@ void Synchronizer::pull(Tracked& kind) {
   try {
     kind.has_unmirrored_jobs = pull_jobs(control_, queue_, kind.source, options) > 0;
   } catch (const StoreError& error) {
-    if (error.code() == StoreCode::cancelled) kind.due = next_pull(started);
+    if (error.code() == StoreCode::cancelled) {
+      kind.source.batch.note_timeout();
+      kind.due = next_pull(started);
+    }
     throw;
   }
   kind.due = next_pull(started);
