@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
+#include "cli/control/kind_names.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
@@ -72,6 +73,7 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
       ->capture_default_str();
   DatabaseUse database = named_database_only;
   Command::add_all(program, run, database);
+  accept_preset_names(program);
   const std::vector<std::string> words(argv, argv + argc);
   if (words.size() < 2) {
     std::cerr << program.help();

@@ -22,6 +22,7 @@ struct ExplainOptions {
   DatabaseOptions database;
   std::string kind;
   std::string id;
+  bool verbose = false;
 };
 
 // What comes before the rows of ql3_explain.
@@ -30,6 +31,7 @@ struct Briefing {
   std::string summary;
   std::vector<std::pair<std::string, std::string>> evidence = {};
   std::vector<oncall::Suggestion> suggestions = {};
+  bool needs_details = false;  // only they tell the cause
 };
 
 Briefing brief_job(Connection& connection, const ExplainOptions& options) {
@@ -39,11 +41,15 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::unknown_kind && error.code() != StoreCode::not_possible) throw;
     return {options.id,
-            fmt::format("Job {} cannot be checked: {}.", options.id, error.server().message)};
+            fmt::format("Job {} cannot be checked: {}.", options.id, error.server().message),
+            {},
+            {},
+            true};
   }
   const auto loop = oncall::read_crash_loop(connection, options.kind, options.id);
   if (!job) {
-    return {options.id, loop ? summary_of(*loop, false) : oncall::summary_of_unlisted(options.id)};
+    return {options.id, loop ? summary_of(*loop, false)
+                             : oncall::summary_of_unlisted(connection, options.kind, options.id)};
   }
   Briefing briefing{job->id,
                     summary_of(*job),
@@ -53,6 +59,8 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                      {"checked", oncall::ago(job->check_age)}},
                     suggestions_for(*job)};
   if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);
+  if (const std::string own = own_record_text(*job); !own.empty())
+    briefing.evidence.emplace_back("queue", own);
   if (job->state != "alive" && !job->advice.empty())
     briefing.evidence.emplace_back("note", job->advice);
   if (loop && job->state != "parked") {
@@ -80,7 +88,8 @@ std::vector<Briefing> brief_dispatches(Connection& connection, const std::string
                     {"began", oncall::ago(attempt.age)}},
                    suggestions_for(attempt)});
   }
-  if (all.empty()) all.push_back({search, "No stored dispatch has this UUID or request uid."});
+  if (all.empty())
+    all.push_back({search, "No stored dispatch has this UUID or request uid.", {}, {}, true});
   return all;
 }
 
@@ -101,6 +110,16 @@ void print_explain_details(const std::vector<oncall::Row>& rows, bool with_sql) 
   }
 }
 
+// A pause or a halt changes what the suggested commands do.
+void print_obstacles(const std::vector<oncall::Row>& rows) {
+  for (const oncall::Row& row : rows) {
+    const std::string text = row[1];
+    if (text.find("its kind is paused") != std::string::npos || (row[0] == "halted" && row.has(2)))
+      fmt::print("\n{}\n", printable(text));
+  }
+  fmt::print("\nFor its history and ql3's internal state, add --verbose.\n");
+}
+
 int explain(const ExplainOptions& options) {
   ConnectionOptions looking = connection_to(options.database);
   looking.read_write = false;  // a standby explains too
@@ -117,7 +136,11 @@ int explain(const ExplainOptions& options) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);
       // The private server of ql3 watch is not the database that the user can reach with psql.
-      print_explain_details(rows, !watch::is_routed());
+      if (options.verbose || briefing.needs_details) {
+        print_explain_details(rows, !watch::is_routed());
+      } else {
+        print_obstacles(rows);
+      }
       continue;
     }
     for (const oncall::Row& row : rows) {
@@ -137,6 +160,8 @@ const Command explain_command(
       const auto options = std::make_shared<ExplainOptions>();
       app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
       app.add_option("ID", options->id, "job id, or a dispatch's UUID or request uid")->required();
+      app.add_flag("--verbose", options->verbose,
+                   "also show the history, the claim and the SQL calls");
       add_database_options(app, options->database);
       app.footer("Example: ql3 explain river 42");
       return [options] { return explain(*options); };

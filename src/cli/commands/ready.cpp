@@ -1,4 +1,6 @@
 // ql3 ready: whether the installation is as shipped, and the server keeps what it promises.
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -7,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
+#include "cli/control/routing.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/output.hpp"
@@ -47,6 +50,27 @@ std::vector<ReadyCheck> ask(const DatabaseOptions& options) {
   return ask_with_presets(any);
 }
 
+// Under ql3 watch, ql3_ready() has examined the private server, which dispatch never uses.
+void describe_watched_database(std::vector<ReadyCheck>& checks) {
+  std::erase_if(checks, [](const ReadyCheck& each) { return !each.is_needed_for("recovery"); });
+  for (ReadyCheck& each : checks) {
+    each.needed_for = "recovery";
+    each.detail = "private server of ql3 watch: " + each.detail;
+  }
+  ConnectionOptions to = connection_to({watch::typed_dsn({})}, "ql3 ready");
+  to.read_write = false;
+  try {
+    Connection queue(to);
+    std::ranges::move(presets::check_revisions(queue), std::back_inserter(checks));
+  } catch (const StoreError& error) {
+    checks.push_back({"queue_database", true, false, "recovery", error.what(), "Run ql3 doctor."});
+  }
+  checks.push_back(
+      {"dispatch_database", false, false, "dispatch",
+       "ql3 watch supervises this database, and dispatch cannot use its private server",
+       "Run ql3 ready --for dispatch to check the database itself."});
+}
+
 void print_checks_json(const std::vector<ReadyCheck>& checks, bool is_ready) {
   nlohmann::ordered_json json = {{"ready", is_ready}, {"checks", nlohmann::ordered_json::array()}};
   for (const ReadyCheck& each : checks) {
@@ -84,6 +108,7 @@ void print_checks_text(const std::vector<ReadyCheck>& checks, bool is_ready) {
 
 int ready(const ReadyOptions& options) {
   std::vector<ReadyCheck> checks = ask(options.database);
+  if (watch::is_routed()) describe_watched_database(checks);
   if (!options.needed_for.empty()) {
     std::erase_if(checks,
                   [&](const ReadyCheck& each) { return !each.is_needed_for(options.needed_for); });

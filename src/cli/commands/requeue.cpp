@@ -28,11 +28,16 @@ struct RequeueOptions {
   std::string kind;
   std::vector<std::string> ids;
   std::string host;
+  bool unknown = false;
+  std::string worker;
+  std::optional<Milliseconds> older_than;
   std::string attempt;
   std::string reason;
   bool force = false;
   bool stop_worker = false;
   Milliseconds grace = oncall::default_stop_grace;
+
+  bool selects_unknown() const { return unknown || !worker.empty() || older_than; }
 };
 
 struct RequeueItem {
@@ -49,19 +54,29 @@ void check_requeue_options(const RequeueOptions& options) {
   }
   if (options.stop_worker && options.ids.size() != 1)
     throw std::invalid_argument("--stop-worker needs exactly one job id");
-  if (options.ids.empty() == options.host.empty())
-    throw std::invalid_argument("give either job ids or --host");
+  if (options.ids.empty() == (options.host.empty() && !options.selects_unknown()))
+    throw std::invalid_argument(
+        "give either job ids or --host, --unknown, --worker or --older-than");
   if (!options.attempt.empty() && options.ids.size() != 1)
     throw std::invalid_argument("--attempt needs exactly one job id");
+}
+
+bool is_selected_job(const oncall::Job& job, const RequeueOptions& options) {
+  if (options.older_than && (!job.age || std::chrono::seconds(*job.age) < *options.older_than))
+    return false;
+  return options.worker.empty() || options.worker == job.worker.name ||
+         options.worker == job.own_worker;
 }
 
 // The server applies the same rules again, under the job's lock.
 std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptions& options) {
   std::vector<RequeueItem> items;
-  if (!options.host.empty()) {
-    for (oncall::Job& job :
-         oncall::read_jobs(connection, {.kind = options.kind, .host = options.host})) {
-      items.push_back({std::move(job)});
+  if (options.ids.empty()) {
+    oncall::JobFilter filter{.kind = options.kind};
+    if (!options.host.empty()) filter.host = options.host;
+    if (options.selects_unknown()) filter.state = "unknown";
+    for (oncall::Job& job : oncall::read_jobs(connection, filter)) {
+      if (is_selected_job(job, options)) items.push_back({std::move(job)});
     }
   }
   std::set<std::string> seen;
@@ -87,9 +102,12 @@ bool confirm_requeue(const std::vector<RequeueItem>& items, const Consent& conse
     ++eligible;
     if (consent.yes) continue;
     const oncall::Job& job = item.job;
+    const std::string own = own_record_text(job);
     fmt::print(stderr, "{}\n",
-               printable(fmt::format("{}: {}, worker {}, checked {}: {}", job.id, job.state,
-                                     job.worker.text(), oncall::ago(job.check_age), job.reason)));
+               printable(fmt::format("{}: {}, worker {}{}, running for {}, checked {}: {}", job.id,
+                                     job.state, job.worker.text(),
+                                     own.empty() ? "" : " (the queue has " + own + ")",
+                                     age_text(job), oncall::ago(job.check_age), job.reason)));
   }
   return eligible > 0 &&
          agreed(consent,
@@ -173,9 +191,12 @@ int requeue_jobs(const RequeueOptions& options) {
   }
   Connection connection(connection_to(options.database));
   std::vector<RequeueItem> items = plan_requeue(connection, options);
-  if (items.empty())
+  if (items.empty() && options.selects_unknown()) {
+    log::warn("no unknown job of kind {} matches; see ql3 status", options.kind);
+  } else if (items.empty()) {
     log::warn("no listed job of kind {} names host {}; see ql3 status", options.kind,
               printable(options.host));
+  }
   const bool confirmed = confirm_requeue(items, options.consent);
   try {
     if (confirmed) requeue_eligible(connection, items, options);
@@ -194,9 +215,16 @@ int requeue_jobs(const RequeueOptions& options) {
 Run declare_requeue(CLI::App& app) {
   const auto options = std::make_shared<RequeueOptions>();
   app.add_option("KIND", options->kind, "kind of job")->required();
-  add_program_words(app, "ID", options->ids, "job ids; omit them with --host")->required(false);
+  add_program_words(app, "ID", options->ids, "job ids; omit them to select jobs by option")
+      ->required(false);
   app.add_option("--host", options->host, "all jobs on this host, as ql3 status names it")
       ->check(blank_fault);
+  app.add_flag("--unknown", options->unknown, "all jobs whose worker cannot be verified");
+  app.add_option("--worker", options->worker,
+                 "the unknown jobs of this worker, as ql3 or the queue names it")
+      ->check(blank_fault);
+  add_duration(app, "--older-than", options->older_than, std::chrono::seconds(1),
+               std::chrono::days(3650), "the unknown jobs that have run for at least this long");
   app.add_option("--attempt", options->attempt, "only the attempt that ql3 explain showed")
       ->check(blank_fault);
   app.add_flag("--force", options->force, "also if the worker was alive or never checked");
@@ -211,7 +239,9 @@ Run declare_requeue(CLI::App& app) {
   add_consent_options(app, options->consent);
   add_dsn_option(app, options->database.dsn);
   app.add_flag("--json", options->database.json, "print the result as JSON");
-  app.footer("Example: ql3 requeue river --host worker-7 --reason 'instance terminated'");
+  app.footer(
+      "Examples:\n  ql3 requeue river --host worker-7 --reason 'instance terminated'\n"
+      "  ql3 requeue river --older-than 1d --reason 'stuck before the setup' --dry-run");
   return [options] { return requeue_jobs(*options); };
 }
 

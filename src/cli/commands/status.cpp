@@ -13,6 +13,7 @@
 #include "cli/commands/status_views.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/oncall/overview_output.hpp"
+#include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
 #include "client/candidates.hpp"
 #include "client/store_error.hpp"
@@ -29,6 +30,7 @@ struct StatusOptions {
   DatabaseOptions database;
   bool check = false;
   std::optional<Milliseconds> max_age;
+  oncall::Seconds max_wait;
 };
 
 // The JSON key "kinds": the oldest jobs of each kind by the state of their claim.
@@ -188,7 +190,8 @@ int status(const StatusOptions& given) {
   PgCandidateSource source(std::move(connection));
   Seen seen;
   seen.views = read_sections(reading);
-  oncall::OverviewOptions wanted{.oldest_jobs = 3};
+  oncall::OverviewOptions wanted{
+      .oldest_jobs = 3, .counts_waiting = true, .max_wait = given.max_wait};
   if (given.max_age)
     wanted.max_age = std::chrono::ceil<std::chrono::seconds>(*given.max_age).count();
   const oncall::Overview overview = oncall::read_overview(reading, wanted);
@@ -215,6 +218,7 @@ Run declare_status(CLI::App& app) {
   app.add_flag("--check", options->check, "exit with status 1 if anything needs attention");
   add_duration(app, "--max-age", options->max_age, std::chrono::seconds(1), std::chrono::days(365),
                "a job that has run for longer needs attention");
+  add_max_wait(app, options->max_wait, "default: not checked");
   app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
   return [options] { return status(*options); };
 }

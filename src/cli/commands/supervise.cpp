@@ -3,6 +3,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdio>
+#include <cstdlib>
 #include <deque>
 #include <map>
 #include <memory>
@@ -16,9 +17,12 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
+#include "cli/doctor/doctor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
+#include "cli/notify/notifier.hpp"
+#include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/supervise/cell.hpp"
@@ -27,6 +31,7 @@
 #include "cli/supervise/report_output.hpp"
 #include "cli/supervise/service_manager.hpp"
 #include "cli/supervise/supervise.hpp"
+#include "client/probe/exchange.hpp"
 #include "core/limits.hpp"
 #include "client/database/abandoned_statement.hpp"
 
@@ -158,6 +163,18 @@ std::string address_fault(const std::string& text) {
   return good ? std::string() : "an address and a port, like 127.0.0.1:9188";
 }
 
+constexpr const char* notify_variable = "QL3_NOTIFY";
+
+// The URL is a secret, so it reaches neither an error message nor a probe's environment.
+std::string checked_notify_url(const std::string& url) {
+  if (scheme_of_url(url).empty()) {
+    throw CLI::ValidationError(
+        "--notify", "the value, which may be from QL3_NOTIFY, must be an http or https URL");
+  }
+  unsetenv(notify_variable);
+  return url;
+}
+
 }  // namespace
 
 int supervise(const SuperviseOptions& given, const CellStores& stores) {
@@ -171,6 +188,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
     options.owner = options.instance;
   }
   if (options.dsns.empty()) options.dsns.emplace_back();
+  if (options.queue_dsns.empty()) options.queue_dsns = options.dsns;
   const ProbeChoice probes = choose_probes(options);
 
   const ServiceManager manager;
@@ -178,7 +196,13 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
       "stopping: waiting for the running probe and releasing the other claims", "stopping at once");
   Printer printer(options);
   std::optional<Metrics> metrics;
-  if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns);
+  if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns, options.queue_dsns);
+  std::optional<notify::Notifier> notifier;
+  if (!options.notify.empty() && !options.once && !options.until_converged && !options.dry_run) {
+    notifier.emplace(notify::NotifyOptions{
+        options.notify, *options.owner, options.dsns, options.queue_dsns, options.kinds,
+        options.max_wait.value_or(doctor::default_max_wait), options.recheck});
+  }
   std::deque<Pulse> pulses(options.dsns.size());
   std::deque<Cell> cells;
   for (const std::string& dsn : options.dsns) {
@@ -221,6 +245,9 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   }
   if (metrics && !metrics->stop()) {
     leave_behind("exiting while a read for the metrics is still in progress", ends.worst());
+  }
+  if (notifier && !notifier->stop()) {
+    leave_behind("exiting while a read for --notify is still in progress", ends.worst());
   }
   return ends.worst();
 }
@@ -267,6 +294,13 @@ void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
                  "serve /metrics for Prometheus on ADDRESS:PORT, like 127.0.0.1:9188")
       ->check(address_fault)
       ->type_name("ADDRESS:PORT");
+  app.add_option_function<std::string>(
+         "--notify",
+         [&options](const std::string& url) { options.notify = checked_notify_url(url); },
+         "post to this webhook when something starts or stops needing attention")
+      ->envname(notify_variable)
+      ->type_name("URL");
+  add_max_wait(app, options.max_wait, "for --notify; default 5min");
 }
 
 namespace {

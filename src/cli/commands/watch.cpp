@@ -106,6 +106,7 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
     if (server) server->maintain();
   });
   supervising.dsns = {options.control};
+  supervising.queue_dsns = {queue.dsn};
   return supervise(supervising, {&bridge, &bridge, std::bind_front(&Bridge::heartbeat, &bridge),
                                  [&] { return synchronizer.has_unmirrored_jobs(); },
                                  std::bind_front(&Synchronizer::is_detached, &synchronizer),

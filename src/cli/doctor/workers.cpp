@@ -343,7 +343,8 @@ class WorkerExamination {
     findings_.push_back(
         {Severity::fail, "unprotected_jobs", queue.kind, worker.name,
          fmt::format("{} would not come back, because {}", jobs, cause),
-         fmt::format("if the worker is gone, see ql3 requeue {} --unknown --dry-run", queue.kind)});
+         fmt::format("if the worker is gone, run ql3 requeue {} --unknown --reason TEXT",
+                     queue.kind)});
   }
 
   std::span<const SupervisedFleet> queues_;

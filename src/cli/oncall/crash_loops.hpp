@@ -18,6 +18,8 @@ inline constexpr const char* recent_deaths_query = R"sql(
            GROUP BY kind, id, run_id, lost_at) AS attempts
    GROUP BY kind, id)sql";
 
+class QueueFacts;
+
 struct CrashLoop {
   std::string kind;
   std::string id;
@@ -29,8 +31,8 @@ struct CrashLoop {
 bool can_read_history(Connection& connection);
 
 // The job with the most deaths of each kind that has a crash loop. Both return nothing to a role
-// that cannot read the history.
-std::vector<CrashLoop> read_crash_loops(Connection& connection);
+// that cannot read the history. With `facts`, jobs that have ended are left out.
+std::vector<CrashLoop> read_crash_loops(Connection& connection, QueueFacts* facts);
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
                                          const std::string& id);
 

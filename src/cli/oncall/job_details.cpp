@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/job_type.hpp"
@@ -78,7 +79,17 @@ std::string name_of(const Job& job) {
   return job.type.empty() ? job.id : fmt::format("{} ({})", job.id, job.type);
 }
 
-std::string age_text(const Job& job) { return job.age ? duration_text(*job.age) : "unknown"; }
+std::string age_text(const Job& job) {
+  if (!job.age) return "unknown";
+  return (job.may_be_older ? "at least " : "") + duration_text(*job.age);
+}
+
+std::string own_record_text(const Job& job) {
+  std::vector<std::string> parts;
+  if (!job.own_worker.empty()) parts.push_back("worker " + job.own_worker);
+  if (job.heartbeat_age) parts.push_back("last heartbeat " + ago(job.heartbeat_age));
+  return fmt::to_string(fmt::join(parts, ", "));
+}
 
 std::string name_and_age(const Job& job) {
   return fmt::format("{} ({}{}{})", job.id, job.type, job.type.empty() ? "" : ", ", age_text(job));

@@ -15,8 +15,10 @@ void add_details(Connection& connection, std::span<Job> jobs);
 
 // "42 (send_invoice)", or "42".
 std::string name_of(const Job& job);
-// "9 h 2 min", or "unknown".
+// "9 h 2 min", "at least 5 min", or "unknown".
 std::string age_text(const Job& job);
+// What the queue itself records: "worker 17, last heartbeat 3 min ago", or an empty string.
+std::string own_record_text(const Job& job);
 // "42 (send_invoice, 9 h 2 min)".
 std::string name_and_age(const Job& job);
 

@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/names.hpp"
 
@@ -83,7 +85,9 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
                     row[6], row[7], row.number(8), row.flag(9), row[10]});
     if (jobs.size() == filter.limit) break;
   }
-  if (filter.with_details) add_details(connection, jobs);
+  if (!filter.with_details) return jobs;
+  add_details(connection, jobs);
+  if (QueueFacts* const facts = queue_facts()) facts->add_to(jobs);
   return jobs;
 }
 
@@ -117,10 +121,30 @@ std::string summary_of(const Job& job) {
       age_text(job));
 }
 
-std::string summary_of_unlisted(const std::string& id) {
-  const std::string hint = id_hint(id);
-  if (!hint.empty()) return fmt::format("Job {} is not listed by its source. {}", id, hint);
-  return fmt::format("Job {} is not listed by its source, so there is nothing to recover.", id);
+std::string summary_of_unlisted(Connection& connection, const std::string& kind,
+                                const std::string& id) {
+  const std::string start = fmt::format("Job {} is not listed by its source", id);
+  if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;
+  if (!can_read_history(connection)) return start + ", so there is nothing to recover.";
+  const std::vector<Row> last =
+      fetch(connection,
+            "SELECT coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
+                age_of("judged_at") +
+                " FROM ql3.history WHERE kind = $1::text AND id = $2::text AND result = "
+                "'concluded' LIMIT 1",
+            {kind, id});
+  if (last.empty()) {
+    return start +
+           ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
+           "id.";
+  }
+  std::string fate = "It is not listed by its source, so it awaits its next attempt or has ended";
+  QueueFacts* const facts = queue_facts();
+  if (const auto left = facts != nullptr ? facts->unfinished(kind, {&id, 1}) : std::nullopt) {
+    fate = left->empty() ? "It has since finished, failed or been removed"
+                         : "It awaits its next attempt";
+  }
+  return fmt::format("Job {} was recovered {}: {}. {}.", id, ago(last[0].age(1)), last[0][0], fate);
 }
 
 std::optional<Suggestion> stop_suggestion(const Job& job) {

@@ -42,6 +42,10 @@ struct Job {
   std::string type = {};
   std::string advice = {};
   std::string wrapper_host = {};
+  // See queue_facts.hpp.
+  bool may_be_older = false;  // `age` counts only from the setup
+  std::string own_worker = {};
+  Seconds heartbeat_age = {};
 
   bool was_alive() const { return needs_force && check_age; }
 };
@@ -62,7 +66,9 @@ std::optional<Job> read_job(Connection& connection, const std::string& kind, con
 
 // The job's state in one sentence.
 std::string summary_of(const Job& job);
-std::string summary_of_unlisted(const std::string& id);
+// Tells a job that ql3 has requeued from one that it does not know.
+std::string summary_of_unlisted(Connection& connection, const std::string& kind,
+                                const std::string& id);
 std::vector<Suggestion> suggestions_for(const Job& job);
 // Nothing unless the job is alive under ql3 run.
 std::optional<Suggestion> stop_suggestion(const Job& job);

@@ -9,6 +9,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/silent_workers.hpp"
 #include "cli/oncall/unmirrored.hpp"
 #include "client/store_error.hpp"
@@ -220,8 +221,8 @@ void add_age_problems(Overview& overview, std::int64_t max_age) {
   }
 }
 
-void add_crash_loops(Connection& connection, Overview& overview) {
-  for (const CrashLoop& loop : read_crash_loops(connection)) {
+void add_crash_loops(Connection& connection, QueueFacts* facts, Overview& overview) {
+  for (const CrashLoop& loop : read_crash_loops(connection, facts)) {
     if (!overview.kinds.contains(loop.kind)) continue;
     overview.problems.push_back(
         {Problem::Scope::jobs,
@@ -247,6 +248,9 @@ void add_examples(Connection& connection, Overview& overview) {
       const std::optional<Job> job = read_job(connection, problem.kind, problem.id);
       if (!job) continue;
       problem.example = (problem.count == 1 ? "job " : "such as job ") + name_and_age(*job);
+      if (const std::string own = own_record_text(*job); !own.empty()) {
+        problem.example += fmt::format(", for which the queue has {}", own);
+      }
       problem.advice = job->advice;
     } catch (const StoreError& error) {
       if (error.code() != StoreCode::not_possible) throw;
@@ -280,6 +284,7 @@ std::string checked_summary(const std::map<std::string, KindCounts>& kinds) {
 Seconds KindCounts::oldest_age() const {
   if (unreadable || hides_ages) return std::nullopt;
   if (oldest.empty()) return 0;
+  if (oldest.front().may_be_older) return std::nullopt;
   const Seconds age = oldest.front().age;
   return age ? Seconds(std::max<std::int64_t>(*age, 0)) : std::nullopt;
 }
@@ -306,7 +311,9 @@ Overview read_job_overview(Connection& connection, std::size_t oldest_jobs) {
 Overview read_overview(Connection& connection, const OverviewOptions& options) {
   Overview overview = read_job_overview(connection, options.oldest_jobs);
   if (options.max_age) add_age_problems(overview, *options.max_age);
-  add_crash_loops(connection, overview);
+  QueueFacts* const facts = options.facts != nullptr ? options.facts : queue_facts();
+  if (options.counts_waiting && facts != nullptr) facts->add_waiting(overview, options.max_wait);
+  add_crash_loops(connection, facts, overview);
   read_dispatch_problems(connection, overview);
   std::stable_sort(overview.problems.begin(), overview.problems.end(),
                    [](const Problem& a, const Problem& b) {

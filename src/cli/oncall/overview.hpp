@@ -3,9 +3,12 @@
 
 #include <map>
 
+#include "cli/inspect/waiting.hpp"
 #include "cli/oncall/jobs.hpp"
 
 namespace ql3::cli::oncall {
+
+class QueueFacts;
 
 struct KindCounts {
   std::map<std::string, std::int64_t> jobs;  // has every one of job_states
@@ -19,6 +22,7 @@ struct KindCounts {
   bool capped = false;
   bool hides_ages = false;       // an old watcher reports none for healthy jobs
   std::vector<Job> oldest = {};  // oldest first
+  std::optional<inspect::WaitingGroup> waiting = {};  // nothing if it is not known
 
   // Nothing if it is not known, and 0 without jobs.
   Seconds oldest_age() const;
@@ -61,6 +65,9 @@ struct Overview {
 struct OverviewOptions {
   std::size_t oldest_jobs = 5;  // of each kind
   Seconds max_age = {};         // an older job needs attention
+  QueueFacts* facts = nullptr;  // instead of those of the command
+  bool counts_waiting = false;
+  Seconds max_wait = {};
 };
 
 Overview read_overview(Connection& connection, const OverviewOptions& options = {});

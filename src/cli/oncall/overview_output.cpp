@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/waiting_text.hpp"
 #include "cli/output.hpp"
 
 namespace ql3::cli::oncall {
@@ -19,6 +20,10 @@ void print_counts(const Overview& overview) {
     for (const char* const state : job_states) fmt::print(" {:>9}", counts.count_text(state));
     fmt::print("  {}{}{}\n", counts.oldest_check ? ago(counts.oldest_check) : "-",
                counts.unreadable ? "  unreadable (blind)" : "", counts.paused ? "  paused" : "");
+  }
+  for (const auto& [kind, counts] : overview.kinds) {
+    if (!counts.waiting || counts.waiting->jobs == 0) continue;
+    fmt::print("{}: {}\n", kind, waiting_text(*counts.waiting));
   }
   for (const std::string& note : overview.notes) fmt::print("{}\n", note);
 }
@@ -70,11 +75,14 @@ nlohmann::ordered_json jobs_json(const std::vector<Job>& jobs) {
   using Json = nlohmann::ordered_json;
   Json all = Json::array();
   for (const Job& job : jobs) {
-    all.push_back({{"id", job.id},
-                   {"type", job.type.empty() ? Json() : Json(job.type)},
-                   {"state", job.state},
-                   {"age_seconds", job.age ? Json(*job.age) : Json()},
-                   {"worker", job.worker.name}});
+    all.push_back(
+        {{"id", job.id},
+         {"type", job.type.empty() ? Json() : Json(job.type)},
+         {"state", job.state},
+         {"age_seconds", job.age && !job.may_be_older ? Json(*job.age) : Json()},
+         {"worker", job.worker.name},
+         {"queue_worker", job.own_worker.empty() ? Json() : Json(job.own_worker)},
+         {"heartbeat_age_seconds", job.heartbeat_age ? Json(*job.heartbeat_age) : Json()}});
   }
   return all;
 }
@@ -84,13 +92,16 @@ void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
   const auto seconds = [](Seconds age) { return age ? Json(*age) : Json(); };
   json["jobs"] = Json::array();
   for (const auto& [kind, counts] : overview.kinds) {
-    Json one = {{"kind", kind},
-                {"supervised", counts.supervised},
-                {"capped", counts.capped},
-                {"check_age_seconds", seconds(counts.oldest_check)},
-                {"untagged", counts.tagged > 0 ? counts.untagged : 0},
-                {"oldest_age_seconds", seconds(counts.oldest_age())},
-                {"oldest", jobs_json(counts.oldest)}};
+    Json one = {
+        {"kind", kind},
+        {"supervised", counts.supervised},
+        {"capped", counts.capped},
+        {"check_age_seconds", seconds(counts.oldest_check)},
+        {"untagged", counts.tagged > 0 ? counts.untagged : 0},
+        {"oldest_age_seconds", seconds(counts.oldest_age())},
+        {"oldest", jobs_json(counts.oldest)},
+        {"waiting", counts.waiting ? Json(counts.waiting->jobs) : Json()},
+        {"oldest_wait_seconds", counts.waiting ? Json(counts.waiting->oldest_wait) : Json()}};
     for (const auto& [state, jobs] : counts.jobs)
       one[state] = counts.unreadable ? Json() : Json(jobs);
     json["jobs"].push_back(std::move(one));

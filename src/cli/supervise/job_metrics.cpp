@@ -22,22 +22,24 @@ enum JobGauge {
   gauge_recovered,
   gauge_median,
   gauge_max,
-  gauge_oldest
+  gauge_oldest,
+  gauge_waiting,
+  gauge_wait
 };
 
 // In the order of JobGauge. docs/monitoring/queries.yaml uses the same names.
 std::vector<prometheus::MetricFamily> empty_job_gauges() {
   constexpr auto gauge = prometheus::MetricType::Gauge;
-  return {{"ql3_source_up", "1 when the jobs of every source could be counted", gauge, {}},
-          {"ql3_source_jobs", "Jobs by state; absent while the source is unreadable", gauge, {}},
-          {"ql3_source_capped", "1 when only the oldest jobs were counted", gauge, {}},
-          {"ql3_recovery_jobs", "Recoveries measured in the last hour", gauge, {}},
-          {"ql3_recovery_median_seconds", "Median time from worker loss to requeue", gauge, {}},
-          {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}},
-          {"ql3_source_oldest_job_seconds",
-           "Age of the oldest running job; 0 without jobs",
-           gauge,
-           {}}};
+  return {
+      {"ql3_source_up", "1 when the jobs of every source could be counted", gauge, {}},
+      {"ql3_source_jobs", "Jobs by state; absent while the source is unreadable", gauge, {}},
+      {"ql3_source_capped", "1 when only the oldest jobs were counted", gauge, {}},
+      {"ql3_recovery_jobs", "Recoveries measured in the last hour", gauge, {}},
+      {"ql3_recovery_median_seconds", "Median time from worker loss to requeue", gauge, {}},
+      {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}},
+      {"ql3_source_oldest_job_seconds", "Age of the oldest running job; 0 without jobs", gauge, {}},
+      {"ql3_source_waiting_jobs", "Due jobs that no worker has taken", gauge, {}},
+      {"ql3_source_oldest_wait_seconds", "Wait of the oldest due job; 0 without one", gauge, {}}};
 }
 
 using JobGaugeLabels = std::vector<prometheus::ClientMetric::Label>;
@@ -50,9 +52,13 @@ void add_gauge_sample(prometheus::MetricFamily& family, const JobGaugeLabels& la
 }
 
 std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
+                                                      oncall::QueueFacts& facts,
                                                       const std::string& cell) {
   std::vector<prometheus::MetricFamily> gauges = empty_job_gauges();
-  const oncall::Overview overview = oncall::read_job_overview(connection);
+  oncall::Overview overview = oncall::read_job_overview(connection);
+  facts.add_waiting(overview, std::nullopt);
+  for (auto& [kind, counts] : overview.kinds) facts.add_to(counts.oldest);
+  facts.disconnect();
   bool all_readable = true;
   for (const auto& [kind, counts] : overview.kinds) {
     for (const oncall::Row& row : oncall::fetch(
@@ -64,9 +70,17 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
       add_gauge_sample(gauges[gauge_median], labels, std::stod(row[1]));
       add_gauge_sample(gauges[gauge_max], labels, std::stod(row[2]));
     }
+    if (counts.waiting) {
+      const JobGaugeLabels labels = {{"cell", cell}, {"kind", kind}};
+      add_gauge_sample(gauges[gauge_waiting], labels, static_cast<double>(counts.waiting->jobs));
+      add_gauge_sample(gauges[gauge_wait], labels,
+                       static_cast<double>(counts.waiting->oldest_wait));
+    }
     all_readable &= !counts.unreadable;
     if (counts.unreadable) continue;
-    if (const oncall::Seconds age = counts.oldest_age()) {
+    // An alert on this gauge needs the lower bound for a job from before the setup.
+    const bool is_bound = !counts.oldest.empty() && counts.oldest.front().may_be_older;
+    if (const oncall::Seconds age = is_bound ? counts.oldest.front().age : counts.oldest_age()) {
       add_gauge_sample(gauges[gauge_oldest], {{"cell", cell}, {"kind", kind}},
                        static_cast<double>(*age));
     }
@@ -82,19 +96,23 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
 
 }  // namespace
 
-JobMetrics::JobMetrics(const std::vector<std::string>& dsns) {
+JobMetrics::JobMetrics(const std::vector<std::string>& dsns,
+                       const std::vector<std::string>& queue_dsns) {
   for (const std::string& dsn : dsns) {
     ConnectionOptions options;
     options.dsn = dsn;
     options.application_name = "ql3 metrics";
-    databases_.emplace_back(std::to_string(databases_.size() + 1), std::move(options));
+    ConnectionOptions queue = options;
+    queue.dsn = queue_dsns.at(databases_.size());
+    databases_.emplace_back(std::to_string(databases_.size() + 1), std::move(options),
+                            std::move(queue));
   }
 }
 
 JobMetrics::Reading JobMetrics::Database::read() {
   Reading reading;
   try {
-    reading.families = read_job_gauges(connection, cell);
+    reading.families = read_job_gauges(connection, facts, cell);
   } catch (const std::exception& error) {
     reading.failure = error.what();
   }

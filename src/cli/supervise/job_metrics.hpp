@@ -10,6 +10,7 @@
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
 
+#include "cli/oncall/queue_facts.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli {
@@ -19,7 +20,7 @@ namespace ql3::cli {
 // Thread rule: one thread at a time.
 class JobMetrics final : public prometheus::Collectable {
  public:
-  explicit JobMetrics(const std::vector<std::string>& dsns);
+  JobMetrics(const std::vector<std::string>& dsns, const std::vector<std::string>& queue_dsns);
 
   std::vector<prometheus::MetricFamily> Collect() const override;
 
@@ -36,14 +37,15 @@ class JobMetrics final : public prometheus::Collectable {
   };
 
   struct Database {
-    Database(std::string number, ConnectionOptions options)
-        : cell(std::move(number)), connection(std::move(options)) {}
+    Database(std::string number, ConnectionOptions control, ConnectionOptions queue)
+        : cell(std::move(number)), connection(std::move(control)), facts(std::move(queue)) {}
 
     Reading read();
     void take_reading(Timer::time_point deadline);
 
     const std::string cell;
     Connection connection;
+    oncall::QueueFacts facts;
     Reading latest;
     Timer::time_point started;
     std::future<Reading> pending;

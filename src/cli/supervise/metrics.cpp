@@ -60,8 +60,9 @@ struct Metrics::Registered {
   prometheus::Exposer server;
 };
 
-Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns)
-    : jobs_(std::make_shared<JobMetrics>(dsns)) {
+Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns,
+                 const std::vector<std::string>& queue_dsns)
+    : jobs_(std::make_shared<JobMetrics>(dsns, queue_dsns)) {
   try {
     registered_ = std::make_unique<Registered>(address);
   } catch (const std::exception&) {

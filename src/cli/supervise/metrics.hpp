@@ -17,7 +17,8 @@ class JobMetrics;
 class Metrics {
  public:
   // std::invalid_argument when it cannot listen there.
-  Metrics(const std::string& address, const std::vector<std::string>& dsns);
+  Metrics(const std::string& address, const std::vector<std::string>& dsns,
+          const std::vector<std::string>& queue_dsns);
   ~Metrics();
   Metrics(const Metrics&) = delete;
   Metrics& operator=(const Metrics&) = delete;

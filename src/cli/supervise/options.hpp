@@ -1,6 +1,7 @@
 // What ql3 supervise is asked for on the command line.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,8 @@ namespace ql3::cli {
 
 struct SuperviseOptions {
   std::vector<std::string> dsns;
+  // The queues' databases, if `dsns` are control databases.
+  std::vector<std::string> queue_dsns;
   std::optional<std::string> owner;
   // The name in ql3.supervisors. Unlike --owner, no other process has it.
   std::string instance;
@@ -33,6 +36,8 @@ struct SuperviseOptions {
   std::optional<Rate> at_most;
   // Where to serve /metrics; empty: nowhere.
   std::string metrics;
+  std::string notify;                    // a secret
+  std::optional<std::int64_t> max_wait;  // in seconds
   bool json = false;
 };
 

@@ -81,7 +81,8 @@ void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
   }
   row->label = job.state;
   row->type = job.type;
-  if (!row->age) row->age = job.age;
+  if (job.age > row->age) row->age = job.age;
+  if (job.may_be_older) row->age.reset();
   row->detail = fmt::format("{} (checked {})", job.reason, oncall::ago(job.check_age));
 }
 

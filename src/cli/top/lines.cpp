@@ -125,9 +125,13 @@ std::vector<TopLine> TopModel::head(int width) const {
                   filter_.empty() ? "" : fmt::format(", with \"{}\"", filter_)),
       TopLine::Look::plain);
   say(counts_line(snapshot_.overview), TopLine::Look::plain);
+  bool has_remedy = false;
   for (const oncall::Problem& problem : snapshot_.overview.problems) {
     if (problem.state == "crash_loop")
       say(problem.title + ": " + problem.reason, TopLine::Look::alarm);
+    // One line for the first host, because the rows need the room.
+    if (problem.remedy && !std::exchange(has_remedy, true))
+      say(problem.title + ": ql3 status shows how to requeue them", TopLine::Look::alarm);
   }
   for (const std::string& each : snapshot_.halted)
     say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);

@@ -13,6 +13,7 @@
 #include "cli/watch/temporary_control.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/presets/queue.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/control/request.hpp"
@@ -218,6 +219,7 @@ Run route_command(CLI::App& command, DatabaseUse use, Run run) {
       typed_option(command, "--dry-run").has_value()};
   if (const CLI::Option* const ids = command.get_option_no_throw("ID")) routed.ids = ids->results();
   if (routed.kind && input::same_name(*routed.kind, "dispatch")) return run;
+  if (typed_option(command, "--for") == "dispatch") return run;
   if (routed.mode == UnderWatch::direct) return run;
   if (routed.mode == UnderWatch::unregister) {
     if (routed.dry_run) return run;
@@ -229,6 +231,7 @@ Run route_command(CLI::App& command, DatabaseUse use, Run run) {
     routed.database.dsn = url;
   }
   try {
+    oncall::use_queue_database(connection_to(routed.database));
     if (const Parameter control = find_control(routed)) {
       note_routing(std::exchange(routed.database.dsn, *control));
       CLI::Option* const dsn = command.get_option("--dsn");

@@ -3,6 +3,7 @@
 
 #include "cli/control/request.hpp"
 #include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/job_details.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {
@@ -56,7 +57,7 @@ ValueList read_timeline(Connection& connection, const std::string& kind, const s
 
 void add_detail_sections(Values& values, const Visit& visit, const std::string& kind,
                          const std::string& id, std::vector<oncall::Suggestion> suggestions) {
-  suggestions.push_back({"For all details", "explain", {kind, id}});
+  suggestions.push_back({"For all details", "explain", {kind, id}, {"--verbose"}});
   ValueList commands;
   for (const oncall::Suggestion& each : suggestions) {
     commands.emplace_back(
@@ -81,8 +82,8 @@ Page job_screen(const Visit& visit) {
   const std::string kind = visit.fields.require("kind");
   const std::string id = visit.fields.require("id");
   const std::optional<oncall::Job> job = find_job(visit.connection, kind, id);
-  Values values = job ? values_of(*job) : values_of_unlisted(kind, id);
-  if (job && job->age) values.emplace("listed_since", oncall::ago(job->age));
+  Values values = job ? values_of(*job) : values_of_unlisted(visit.connection, kind, id);
+  if (job && !own_record_text(*job).empty()) values.emplace("own_record", own_record_text(*job));
   if (job && !job->wrapper_host.empty()) values.emplace("wrapper_host", job->wrapper_host);
   if (job && job->state != "alive" && !job->advice.empty()) values.emplace("advice", job->advice);
   if (const auto loop = oncall::read_crash_loop(visit.connection, kind, id)) {

@@ -58,7 +58,7 @@ void search_kind(Connection& connection, const std::string& kind, const std::str
                     "SELECT FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT 1",
                     {kind, id})
                     .empty()) {
-      found.emplace_back(values_of_unlisted(kind, id));
+      found.emplace_back(values_of_unlisted(connection, kind, id));
     }
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::not_possible) throw;

@@ -1,4 +1,5 @@
 #include "cli/oncall/overview.hpp"
+#include "cli/oncall/waiting_text.hpp"
 #include "cli/web/values.hpp"
 #include "core/utf8.hpp"
 
@@ -26,7 +27,18 @@ Values problem_values(const oncall::Problem& problem, const std::string& dsn) {
           {"advice", problem.advice},
           {"link", problem_link(problem)},
           {"command", command_line(problem.next, dsn)},
+          {"has_remedy", problem.remedy.has_value()},
+          {"purpose", problem.remedy ? problem.remedy->purpose : ""},
+          {"remedy", problem.remedy ? command_line(*problem.remedy, dsn) : ""},
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
+}
+
+// ql3 watch lists healthy jobs only by worker.
+std::string count_link(const std::string& kind, const std::string& state,
+                       const oncall::KindCounts& counts) {
+  const bool is_unlisted =
+      counts.unmirrored > 0 && state == (counts.jobs.at("alive") > 0 ? "alive" : "unchecked");
+  return is_unlisted ? "/workers" : link_to("/jobs", {{"kind", kind}, {"state", state}});
 }
 
 Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
@@ -34,11 +46,13 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
   for (const char* const state : oncall::job_states) {
     cells.emplace_back(Values{{"state", state},
                               {"count", counts.count_text(state)},
-                              {"zero", counts.jobs.at(state) == 0},
-                              {"link", link_to("/jobs", {{"kind", kind}, {"state", state}})}});
+                              {"has_link", counts.jobs.at(state) > 0 && !counts.unreadable},
+                              {"link", count_link(kind, state, counts)}});
   }
   return {{"kind", kind},
           {"counts", cells},
+          {"waiting", counts.waiting ? oncall::waiting_text(*counts.waiting) : ""},
+          {"has_waiting", counts.waiting.has_value()},
           {"paused", counts.paused},
           {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
 }
@@ -63,7 +77,8 @@ ValueList latest_requeues(Connection& connection) {
 }  // namespace
 
 Page overview_screen(const Visit& visit) {
-  const oncall::Overview overview = oncall::read_overview(visit.connection);
+  const oncall::Overview overview =
+      oncall::read_overview(visit.connection, {.counts_waiting = true});
   ValueList notes(overview.notes.begin(), overview.notes.end());
   ValueList banners;
   ValueList problems;

@@ -1,6 +1,7 @@
 #include "cli/web/site.hpp"
 
 #include "cli/control/routing.hpp"
+#include "cli/readiness.hpp"
 #include "cli/web/screens.hpp"
 #include "client/store_error.hpp"
 
@@ -64,7 +65,7 @@ Page database_error_page(const StoreError& error, const Request& request) {
 
 }  // namespace
 
-Site::Site(SiteOptions options) : options_(std::move(options)) {
+Site::Site(SiteOptions options) : options_(std::move(options)), protection_(options_.connection) {
   options_.connection.read_write = false;
   Connection connection(options_.connection);
   oncall::fetch(connection, "SELECT FROM ql3.job_kinds");
@@ -77,10 +78,8 @@ std::vector<std::string> Site::failed_checks(Connection& connection) {
   const auto now = std::chrono::steady_clock::now();
   if (now < checks_expire_) return failed_checks_;
   failed_checks_.clear();
-  for (const oncall::Row& row : oncall::fetch(
-           connection,
-           "SELECT check_name, detail FROM ql3.ql3_ready() WHERE NOT ok AND level = 'error'")) {
-    failed_checks_.push_back(row[0] + ": " + row[1]);
+  for (const ReadyCheck& check : ask_ready(connection)) {
+    if (check.error && !check.ok) failed_checks_.push_back(check.name + ": " + check.detail);
   }
   checks_expire_ = now + std::chrono::minutes(1);
   return failed_checks_;
@@ -104,17 +103,17 @@ Page Site::open_screen(const Request& request) {
   if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
 
   Page page = route.screen({connection, request.fields, options_.dsn});
-  page.values.emplace(
-      "session",
-      Values{{"role", watch::is_routed() ? session[5] : session[0]},
-             {"database", watch::is_routed() ? "the private server of ql3 watch" : session[1]},
-             {"read_at", session[2]}});
+  page.values.emplace("session",
+                      Values{{"role", watch::is_routed() ? session[5] : session[0]},
+                             {"database", watch::is_routed() ? protection_.database() : session[1]},
+                             {"read_at", session[2]}});
   page.values.emplace("standby", standby);
   page.values.emplace("can_act", options_.allow_actions && is_operator && !standby);
   page.values.emplace("token", access_.form_token());
   if (request.path == "/") {
     const std::vector<std::string> checks = failed_checks(connection);
     page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
+    protection_.add_to(page);
   }
   return page;
 }

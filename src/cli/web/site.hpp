@@ -5,11 +5,10 @@
 #include <mutex>
 
 #include "cli/web/access.hpp"
+#include "cli/web/protection.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::web {
-
-struct Page;
 
 struct SiteOptions {
   ConnectionOptions connection;
@@ -31,6 +30,7 @@ class Site {
 
   SiteOptions options_;
   Access access_;
+  Protection protection_;
   std::mutex checks_mutex_;
   std::vector<std::string> failed_checks_;
   std::chrono::steady_clock::time_point checks_expire_;

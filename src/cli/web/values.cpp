@@ -27,11 +27,19 @@ Values values_of(const oncall::Job& job) {
 }
 
 Values values_of_unlisted(const std::string& kind, const std::string& id) {
-  return {{"link", job_link(kind, id)},
-          {"name", kind + " " + id},
-          {"state", "not listed"},
-          {"summary", oncall::summary_of_unlisted(id)},
-          {"kind", kind}};
+  return {
+      {"link", job_link(kind, id)},
+      {"name", kind + " " + id},
+      {"state", "not listed"},
+      {"summary", "Job " + id + " is not listed by its source, so there is nothing to recover."},
+      {"kind", kind}};
+}
+
+Values values_of_unlisted(Connection& connection, const std::string& kind, const std::string& id) {
+  Values values = values_of_unlisted(kind, id);
+  values.erase("summary");
+  values.emplace("summary", oncall::summary_of_unlisted(connection, kind, id));
+  return values;
 }
 
 Values values_of(const oncall::Attempt& attempt) {

@@ -154,11 +154,11 @@ class Site:
 
     # Workers
 
-    def work(self, name, *options, slots=1, host=None, program=PROGRAM, **environment):
+    def work(self, name, *options, slots=1, host=None, program=PROGRAM, tags_url=True, **environment):
         """Starts a worker under "ql3 run OPTIONS" (default: --no-freeze), or unwrapped with program=None. Names must be unique."""
         command = self.source.worker(slots)
         if program:
-            tagging = ("--tag-url", "DATABASE_URL") if self.source.needs_tag_url else ()
+            tagging = ("--tag-url", "DATABASE_URL") if self.source.needs_tag_url and tags_url else ()
             command = [program, "run", *(options or ("--no-freeze",)), *tagging, "--", *command]
         if host:
             if not may_name_hosts():

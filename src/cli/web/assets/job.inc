@@ -10,6 +10,7 @@
   <dt>Run</dt><dd>{{run}}</dd>
   <dt>Worker</dt><dd>{{worker}}</dd>
   {{#wrapper_host}}<dt>Host</dt><dd>{{.}}</dd>{{/wrapper_host}}
+  {{#own_record}}<dt>The queue has</dt><dd>{{.}}</dd>{{/own_record}}
   <dt>Evidence</dt><dd>{{reason}}</dd>
   <dt>Checked</dt><dd>{{checked}}</dd>
   {{#advice}}<dt>Note</dt><dd>{{.}}</dd>{{/advice}}

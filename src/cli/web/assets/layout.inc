@@ -4,7 +4,7 @@
   <meta charset="utf-8">
   <meta name="viewport" content="width=device-width, initial-scale=1">
   {{#refresh}}<meta http-equiv="refresh" content="5">{{/refresh}}
-  <title>{{page_title}} · ql3</title>
+  <title>{{page_title}} · {{#session}}{{database}} · {{/session}}ql3</title>
   <link rel="stylesheet" href="/style.css">
 </head>
 <body>
@@ -12,6 +12,7 @@
   <header>
     <nav aria-label="Main">
       <b class="brand">ql3</b>
+      {{#session}}<b class="database" title="Database">{{database}}</b>{{/session}}
       <a href="/" {{#on_overview}}aria-current="page"{{/on_overview}}>Overview</a>
       <a href="/jobs" {{#on_jobs}}aria-current="page"{{/on_jobs}}>Jobs</a>
       <a href="/workers" {{#on_workers}}aria-current="page"{{/on_workers}}>Workers</a>

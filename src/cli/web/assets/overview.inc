@@ -5,6 +5,7 @@
   {{#refresh}}<a href="/?still=1">Stop refreshing</a>{{/refresh}}
   {{^refresh}}<a href="/">Refresh every 5 s</a>{{/refresh}}
 </p>
+{{#failures}}<p class="banner" role="alert"><a href="#protection">{{.}}</a></p>{{/failures}}
 {{#banners}}
 <div class="banner" role="alert"><b>{{title}}</b>: {{reason}}<pre>{{command}}</pre></div>
 {{/banners}}
@@ -14,6 +15,7 @@
   <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p></div>
   <small>{{checked}}</small>
 </a>
+{{#has_remedy}}<p class="remedy muted">{{purpose}}:</p><pre>{{remedy}}</pre>{{/has_remedy}}
 {{/problems}}
 
 <h2>Jobs by state</h2>
@@ -32,14 +34,29 @@
   </div>
   <div class="counts">
     {{#counts}}
-    <a href="{{link}}" {{^zero}}data-state="{{state}}"{{/zero}}><b>{{count}}</b> {{state}}</a>
+    {{#has_link}}<a href="{{link}}" data-state="{{state}}"><b>{{count}}</b> {{state}}</a>{{/has_link}}
+    {{^has_link}}<span class="muted"><b>{{count}}</b> {{state}}</span>{{/has_link}}
     {{/counts}}
   </div>
+  {{#has_waiting}}<p class="waiting muted">Waiting: {{waiting}}.</p>{{/has_waiting}}
 </section>
 {{/kinds}}
 {{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
 {{#notes}}<p class="muted">{{.}}</p>{{/notes}}
 {{#failed_checks}}<p class="card"><b>Failed installation check</b> {{.}}</p>{{/failed_checks}}
+
+{{#has_findings}}
+<h2 id="protection">Protection</h2>
+<p class="muted">If a worker died now, would its jobs come back? These are the findings of <code>ql3 doctor</code>.</p>
+<div class="card">
+  {{#findings}}
+  <div class="item finding">
+    <span class="badge" data-state="{{level}}">{{level}}</span>
+    <div>{{#has_subject}}<b>{{subject}}</b> {{/has_subject}}{{text}}{{#fix}}<p>Fix: {{.}}</p>{{/fix}}</div>
+  </div>
+  {{/findings}}
+</div>
+{{/has_findings}}
 
 {{#has_oldest}}
 <h2>Oldest running jobs</h2>

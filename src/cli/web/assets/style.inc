@@ -10,9 +10,9 @@
     --accent: #86adff; --good: #5fd08c; --warn: #f0b44c; --bad: #ff8b80; --held: #bda0ff;
   }
 }
-[data-state="alive"], [data-state="succeeded"] { --tone: var(--good); }
-[data-state="unknown"], [data-state="overdue"] { --tone: var(--warn); }
-[data-state="dead"], [data-state="crash loop"], [data-state="conflict"], [data-state="failed"] { --tone: var(--bad); }
+[data-state="alive"], [data-state="ok"], [data-state="succeeded"] { --tone: var(--good); }
+[data-state="unknown"], [data-state="warn"], [data-state="overdue"] { --tone: var(--warn); }
+[data-state="dead"], [data-state="fail"], [data-state="crash loop"], [data-state="conflict"], [data-state="failed"] { --tone: var(--bad); }
 [data-state="parked"] { --tone: var(--held); }
 [data-state="unchecked"] { --tone: var(--text); }
 
@@ -40,6 +40,7 @@ header nav { display: flex; flex-wrap: wrap; align-items: center; gap: .6rem 1.4
 header a { color: var(--muted); text-decoration: none; }
 header a[aria-current] { color: var(--text); box-shadow: 0 2px var(--accent); }
 header form { width: 19rem; margin-left: auto; }
+.database { max-width: 12rem; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .brand { font-size: 1.25rem; font-weight: 800; }
 
 /* Blocks */
@@ -53,6 +54,9 @@ header form { width: 19rem; margin-left: auto; }
 .item { display: grid; grid-template-columns: fit-content(20rem) 1fr auto; align-items: baseline; gap: .2rem 1rem; }
 .card > .item + .item { margin-top: .5rem; padding-top: .5rem; border-top: 1px solid var(--line); }
 .problem { grid-template-columns: 6.5rem 1fr auto; border-left: 4px solid var(--tone); color: inherit; text-decoration: none; }
+.item.finding { grid-template-columns: 3.4rem 1fr; }
+.remedy::first-letter { text-transform: uppercase; }
+.waiting { margin-top: .5rem; }
 .problem:hover { border-color: var(--tone); }
 .badge {
   justify-self: start; padding: .1rem .6rem; border: 1px solid; border-radius: 1rem; color: var(--tone, var(--muted));

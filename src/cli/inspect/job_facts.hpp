@@ -1,0 +1,33 @@
+// What a queue's own tables tell about single jobs.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::inspect {
+
+// Ages are in seconds.
+struct RunningFacts {
+  // The job was running before ql3 could record it, so the source's start time is too late.
+  bool predates_record = false;
+  std::string worker;
+  std::optional<std::int64_t> age;
+  std::optional<std::int64_t> heartbeat_age;
+};
+
+// By ID, for those of the jobs that are running. Both functions throw StoreError.
+std::map<std::string, RunningFacts> read_running_facts(QueueReader& reader,
+                                                       const presets::Queue& queue,
+                                                       std::span<const std::string> ids);
+
+// Those that are running or will run again. Nothing if the preset cannot tell.
+std::optional<std::set<std::string>> read_unfinished(QueueReader& reader,
+                                                     const presets::Queue& queue,
+                                                     std::span<const std::string> ids);
+
+}  // namespace ql3::cli::inspect

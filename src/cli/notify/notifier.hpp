@@ -1,0 +1,52 @@
+// Posts a message when something starts or stops needing attention.
+#pragma once
+
+#include <future>
+#include <list>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "cli/notify/message.hpp"
+
+namespace ql3::cli::notify {
+
+struct NotifyOptions {
+  std::string url;  // a secret
+  std::string watcher;
+  std::vector<std::string> control_dsns;
+  std::vector<std::string> queue_dsns;  // in the same order
+  std::vector<std::string> kinds;
+  std::int64_t max_wait = 0;  // in seconds
+  Clock::Length period{};
+};
+
+// It has a thread and connections of its own, so that a slow receiver cannot delay recovery.
+class Notifier {
+ public:
+  explicit Notifier(NotifyOptions options);
+  ~Notifier() { stop_.request_stop(); }
+  Notifier(const Notifier&) = delete;
+  Notifier& operator=(const Notifier&) = delete;
+
+  // False if a read hangs, and would block the destructor.
+  bool stop();
+
+ private:
+  void run();
+  void observe();
+  void deliver();
+
+  const NotifyOptions options_;
+  std::list<Attention> databases_;
+  Causes previous_;   // of the last reading
+  Causes confirmed_;  // what two readings in a row have agreed on
+  Causes announced_;  // what the receiver knows
+  Clock::Time quota_spent_until_;
+  Clock::Time next_attempt_;
+  int failures_ = 0;
+  std::stop_source stop_;
+  std::future<void> thread_;
+};
+
+}  // namespace ql3::cli::notify

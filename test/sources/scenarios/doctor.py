@@ -1,0 +1,162 @@
+"""ql3 doctor and ql3 status see jobs that no worker takes, workers that are not protected, and the true age of a job."""
+
+import json
+
+from suite import only, scenario, until
+
+DUE = {  # makes every waiting job due at now() + %(shift)s
+    "graphile_worker": "UPDATE graphile_worker._private_jobs SET run_at = {now}",
+    "oban": "UPDATE oban_jobs SET scheduled_at = timezone('UTC', {now})",
+    "pg_boss": "UPDATE pgboss.job SET start_after = {now}, created_on = least(created_on, {now})",
+    "procrastinate": "UPDATE procrastinate_jobs SET scheduled_at = {now}",
+    "river": "UPDATE river_job SET scheduled_at = {now}",
+    "solid_queue": """WITH ready AS (DELETE FROM solid_queue_ready_executions RETURNING job_id)
+                      INSERT INTO solid_queue_scheduled_executions (job_id, queue_name, created_at, scheduled_at)
+                      SELECT job_id, 'default', localtimestamp, localtimestamp FROM ready;
+                      UPDATE solid_queue_scheduled_executions SET scheduled_at = timezone('UTC', {now})""",
+    "db_scheduler": "UPDATE scheduled_tasks SET execution_time = {now}",
+    "delayed_job": "UPDATE delayed_jobs SET run_at = timezone('UTC', {now})",
+    "django_tasks_db": "UPDATE django_tasks_database_dbtaskresult SET run_after = {now}, enqueued_at = least(enqueued_at, {now})",
+    "laravel": "UPDATE jobs SET available_at = extract(epoch FROM {now})",
+    "pgqueuer": "UPDATE pgqueuer SET execute_after = {now}",
+    "tasks": "UPDATE tasks SET run_at = {now}"}
+PAUSE = {
+    "graphile_worker": """INSERT INTO graphile_worker._private_job_queues (queue_name, locked_at, locked_by) VALUES ('q', now(), 'x');
+                          UPDATE graphile_worker._private_jobs SET job_queue_id = (SELECT id FROM graphile_worker._private_job_queues)""",
+    "oban": """CREATE TABLE oban_producers AS SELECT 'default' AS queue, '{"paused": true}'::jsonb AS meta""",
+    "pg_boss": "UPDATE pgboss.queue SET paused_on = now()",
+    "procrastinate": """UPDATE procrastinate_jobs SET lock = 'one';
+                        INSERT INTO procrastinate_jobs (queue_name, task_name, lock, priority, scheduled_at)
+                        VALUES ('default', 'job', 'one', 9, now() + interval '1 day')""",
+    "river": "INSERT INTO river_queue (name, updated_at, paused_at) VALUES ('default', now(), now())",
+    "solid_queue": "CREATE TABLE solid_queue_pauses AS SELECT 'default' AS queue_name",
+    "tasks": "UPDATE tasks SET priority = -1"}
+WAITING = ("--waiting", "status = 'queued' AND priority >= 0", "--due", "run_at")
+
+
+def make_due(site, shift):
+    site.sql(DUE[site.kind].format(now="now() + %(shift)s::interval"), shift=shift)
+
+
+def supervise(site):
+    site.supervise(attach=WAITING if site.kind == "tasks" else ())
+    until(lambda: "no_watcher" not in failures(site), "the watcher's first report")
+
+
+def failures(site, *words):
+    return {each["check"] for each in site.json("doctor", *words, codes=(0, 1))["findings"] if each["level"] == "fail"}
+
+
+def waiting(site, limit="1h"):
+    """The count, the oldest wait in hours, and whether --check fails."""
+    report = site.json("status", "--check", "--max-wait", limit, codes=(0, 1))
+    jobs = report["jobs"][0]
+    return jobs["waiting"], jobs["oldest_wait_seconds"] // 3600, site.processes[-1].returncode == 1
+
+
+@scenario(ci="all")
+def waiting_jobs(site):
+    site.add("a", "b")
+    supervise(site)
+    site.same(waiting(site), (2, 0, False), "new jobs are counted, and are no failure")
+    make_due(site, "1 day")
+    site.same(waiting(site), (0, 0, False), "scheduled jobs do not wait")
+    make_due(site, "-24.5 hours")
+    site.same((waiting(site), failures(site)), ((2, 24, True), {"waiting"}), "jobs that no worker takes fail status and doctor")
+    site.ql3("status", "--check")
+    if site.kind in PAUSE:
+        site.db.rows(PAUSE[site.kind])
+        site.same(waiting(site), (0, 0, False), "jobs that the queue holds back do not wait")
+
+
+@scenario(ci=["graphile_worker"])
+def draining_backlog(site):
+    """The worker is between two jobs, so only the trace of its last one shows that it works."""
+    supervise(site)
+    worker = site.hold("worker", "first")
+    site.finish("first")
+    worker.kill()
+    site.add("next")
+    make_due(site, "-24.5 hours")
+    site.same(waiting(site), (1, 24, False), "a backlog from which a job was taken is no failure")
+    site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it is one once none was taken for --max-wait")
+
+
+@scenario(ci=["procrastinate"])
+def unwrapped_worker(site):
+    supervise(site)
+    site.add("short")
+    (site.folder / "short.finish").touch()
+    worker = site.work("unwrapped", program=None, host="elsewhere")
+    site.await_state("short", "done")
+    site.same(failures(site), {"no_wrapper"}, "a worker without a wrapper is found after its job has ended")
+    worker.vanish()
+    site.hold("wrapped", "long", host="elsewhere")
+    site.ok(until(lambda: not failures(site), "the correction"), "it passes under ql3 run")
+
+
+@scenario(only("pg_boss", because="only its library replaces the tag and names the process"), ci=["pg_boss"])
+def library_replaces_the_tag(site):
+    supervise(site)
+    for job, host, level in ("far", "elsewhere", "fail"), ("near", None, "warn"):
+        site.add(job)
+        (site.folder / f"{job}.finish").touch()
+        worker = site.work(job, "--no-freeze", host=host, tags_url=False)
+        site.await_state(job, "done")
+        found = [each for each in site.json("doctor", codes=(0, 1))["findings"] if each["check"] == "tag_overridden"]
+        site.same([(each["level"], "--tag-url" in each["fix"]) for each in found], [(level, True)],
+                  f"the replaced tag is a {level} for a worker that is {job} from the probe")
+        worker.kill()
+    site.hold("tagged", "long", host="elsewhere")
+    site.ok(until(lambda: not failures(site), "the correction"), "it passes with --tag-url")
+
+
+@scenario(ci=["procrastinate"])
+def stuck_before_setup(site):
+    site.hold("old", "stuck", program=None, host="elsewhere").vanish()
+    earlier = {"procrastinate": "UPDATE procrastinate_events SET at = at - interval '3 days'",
+               "solid_queue": "UPDATE solid_queue_claimed_executions SET created_at = created_at - interval '3 days'",
+               "delayed_job": "UPDATE delayed_jobs SET locked_at = locked_at - interval '3 days'",
+               "django_tasks_db": "UPDATE django_tasks_database_dbtaskresult SET started_at = started_at - interval '3 days'",
+               "laravel": "UPDATE jobs SET reserved_at = reserved_at - 3 * 86400",
+               "graphile_worker": "UPDATE graphile_worker._private_jobs SET locked_at = locked_at - interval '3 days'",
+               "oban": "UPDATE oban_jobs SET attempted_at = attempted_at - interval '3 days'",
+               "pg_boss": "UPDATE pgboss.job SET started_on = started_on - interval '3 days'",
+               "river": "UPDATE river_job SET attempted_at = attempted_at - interval '3 days'"}.get(site.kind)
+    if earlier:
+        site.db.rows(earlier)
+    supervise(site)
+    (jobs,) = until(lambda: [each for each in site.json("status")["jobs"] if each["unknown"]], "the unknown job")
+    age = jobs["oldest_age_seconds"]
+    site.same(age and age // 86400, 3 if earlier else None, "its age is the queue's own, or none")
+    site.same(failures(site), {"unprotected_jobs"}, "doctor reports it")
+    if site.kind in ("procrastinate", "db_scheduler", "pgqueuer"):
+        site.has(site.ql3("explain", site.source.preset, site.ids["stuck"]), "last heartbeat", "explain shows the queue's heartbeat")
+
+    def selected(*words):
+        said = site.ql3("--log-level", "error", "requeue", site.kind, *words, "--reason", "r", "--json", "--dry-run", codes=(0, 1))
+        return len(json.loads(said.splitlines()[-1]))
+
+    worker = jobs["oldest"][0]["queue_worker"] or jobs["oldest"][0]["worker"]
+    site.same([selected("--older-than", "2d"), selected("--older-than", "4d"), selected("--worker", worker), selected("--worker", "x"),
+               site.state("stuck")], [int(bool(earlier)), 0, 1, 0, "running"], "a preview selects by age and by worker")
+    site.ql3("requeue", site.kind, "--unknown", "--reason", "stuck before the setup", "--yes")
+    site.same(site.state("stuck"), "waiting", "--unknown requeues it")
+    site.has(site.ql3("explain", site.kind, site.ids["stuck"]), "was recovered", "explain remembers that")
+
+
+@scenario(lambda source, mode: "the test writes the history" if mode == "watch" else None, ci=["tasks"])
+def crash_loop_ends_with_its_job(site):
+    """The history has two earlier deaths, because real ones would delay the job."""
+    site.supervise(attach=WAITING if site.kind == "tasks" else ())
+    site.hold("victim", "deadly").kill()
+    site.await_state("deadly", "waiting")
+    site.admin.rows("""INSERT INTO ql3.judgements OVERRIDING USER VALUE
+                       SELECT (jsonb_populate_record(j, jsonb_build_object('run_id', 'earlier ' || n))).*
+                         FROM ql3.judgements AS j, generate_series(1, 2) AS n WHERE result = 'concluded'""")
+    site.has(site.ql3("status"), "in a crash loop", "three deaths are a crash loop")
+    site.has(site.ql3("explain", site.kind, site.ids["deadly"], "--verbose"), "Details", "explain has its details with --verbose")
+    site.hold("survivor", "deadly")
+    site.finish("deadly")
+    site.ok("crash loop" not in site.ql3("status"), "it ends when the job has finished")
+    site.has(site.ql3("explain", site.kind, site.ids["deadly"]), "has since finished", "explain tells what became of the job")
