@@ -19,6 +19,9 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
+constexpr const char* hidden_processes =
+    "/proc hides other processes, as with ProtectProc=invisible or hidepid";
+
 // On NFS, SMB and FUSE, a live process can lose its lock, or hold it for one client only.
 bool has_local_locks(const Descriptor& file) {
   // From statfs(2) and OpenZFS: ext2 to ext4, XFS, Btrfs, tmpfs, ramfs, OverlayFS, F2FS and ZFS.
@@ -69,30 +72,45 @@ std::string obstacle_to_proof(const Descriptor& file, const std::string& tag) {
   return {};
 }
 
+std::string doubt_about_proof() {
+  if (container_ends_with_wrapper()) return {};
+  if (!proc_shows_every_process()) return hidden_processes;
+  // The shell form of a Dockerfile's CMD: the next container cannot see this one's processes.
+  const std::string init = proc_entry_file("1", "comm").value_or("");
+  const auto shells = {"sh\n", "ash\n", "dash\n", "bash\n"};
+  if (getppid() != 1 || std::ranges::count(shells, init) == 0) return {};
+  return "a shell is the container's first process; start ql3 run with exec";
+}
+
 nlohmann::json place_of_proof(const Descriptor& file) {
   return {{"file", locked_file_identity(file)},
           {"pid_namespace", own_pid_namespace()},
           {"ends_container", container_ends_with_wrapper()}};
 }
 
-bool proves_death(const nlohmann::json& place, const Descriptor& file, const std::string& tag) {
+std::string gap_in_proof(const nlohmann::json& place, const Descriptor& file,
+                         const std::string& tag) {
   // A copied directory, a disk snapshot or an image layer has a free lock while the wrapper lives.
   // After a reboot, the disk cannot be told from its clone on another machine.
-  if (!place.is_object() || place.at("file") != locked_file_identity(file)) return false;
+  if (!place.is_object()) return "its wrapper has warned that it could leave no proof";
+  if (place.at("file") != locked_file_identity(file)) {
+    return "the host has restarted, or the file is a copy";
+  }
 
   // On a host, or in a pod that shares its PID namespace, a child in another process group
   // outlives the wrapper. A namespace's number is reused only when that namespace is empty.
   const bool sees_tree = place.at("pid_namespace") == own_pid_namespace();
   const bool ends_container = place.at("ends_container").get<bool>();
-  if (!ends_container && !(sees_tree && proc_shows_every_process())) return false;
+  if (!ends_container && !sees_tree) return "its processes ran in another PID namespace";
+  if (!ends_container && !proc_shows_every_process()) return hidden_processes;
 
   // The kernel releases the wrapper's lock just before it kills the rest of the container.
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
   // One scan can miss a process that forks and exits.
   for (int scan = 0; scan < 2; ++scan) {
-    if (has_tagged_process(tag)) return false;
+    if (has_tagged_process(tag)) return "one of its processes is still running";
   }
-  return true;
+  return {};
 }
 
 }  // namespace ql3::cli::wrapper

@@ -13,10 +13,16 @@ namespace ql3::cli::wrapper {
 // Why no successor could use the lock on this file; empty if one can.
 std::string obstacle_to_proof(const Descriptor& file, const std::string& tag);
 
-// What the outer process stores in its file for proves_death().
+// Why a successor will probably be unable to use a file that has no such obstacle; empty if there
+// is no reason to expect that.
+std::string doubt_about_proof();
+
+// What the outer process stores in its file for gap_in_proof().
 nlohmann::json place_of_proof(const Descriptor& file);
 
+// Why the death is not proven; empty if it is.
 // REQUIRES: the caller holds a lock on `file`, which contains `place`.
-bool proves_death(const nlohmann::json& place, const Descriptor& file, const std::string& tag);
+std::string gap_in_proof(const nlohmann::json& place, const Descriptor& file,
+                         const std::string& tag);
 
 }  // namespace ql3::cli::wrapper

@@ -57,6 +57,20 @@ ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry
   }
 }
 
+// Wrappers of staging and production can share a directory, a role's name and a database's name.
+bool is_known_here(const Predecessor& predecessor, Registry& registry) {
+  for (const IncarnationTable& table : registry.tables()) {
+    try {
+      if (table.trusted &&
+          registry.knows_ended(table.name, predecessor.incarnation, predecessor.wait_status))
+        return true;
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::denied) throw;
+    }
+  }
+  return false;
+}
+
 // "pm2 start" passes the worker's environment to a daemon, and exits while that worker lives on.
 bool was_handed_over(const Incarnation& self) {
   const auto keeper = read_proc_entry("self");
@@ -135,10 +149,16 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
 
 void record_predecessors(const Launch& launch, Registry& registry) {
   if (launch.state_directory.empty()) return;
-  for (const auto& [ended, wait_status, file] : ended_predecessors(launch)) {
-    if (record_exit_everywhere(ended, registry, wait_status) < ExitProgress::unreleased) return;
+  for (const Predecessor& predecessor : ended_predecessors(launch)) {
+    const Incarnation& ended = predecessor.incarnation;
+    if (!is_known_here(predecessor, registry)) {
+      leave_for_another_server(predecessor);
+      continue;
+    }
+    if (record_exit_everywhere(ended, registry, predecessor.wait_status) < ExitProgress::unreleased)
+      return;
     log::info("recorded the exit of {}, which was left in {}", ended.tag, launch.state_directory);
-    unlink(file.c_str());
+    unlink(predecessor.file.c_str());
   }
 }
 

@@ -32,9 +32,15 @@ struct Predecessor {
   Incarnation incarnation;
   int wait_status;
   std::filesystem::path file;  // to be removed once the database has the exit
+  bool has_same_address;       // its connection string named the same host and port
 };
 
-// Those of the same role and database. Also removes files that have been unusable for a week.
+// Those of the same role and database name. Logs once why it cannot use a file whose wrapper is
+// gone, and removes such files after a week. Thread rule: one thread at a time, also for the next.
 std::vector<Predecessor> ended_predecessors(const Launch& launch);
+
+// This server does not know the predecessor's tag, so its file may belong to another server. It is
+// left out of ended_predecessors() for a while.
+void leave_for_another_server(const Predecessor& predecessor);
 
 }  // namespace ql3::cli::wrapper
