@@ -154,6 +154,9 @@ check-model: deps-world ## every run and mutant of the protocol's models; check-
 check-sources: deps-world pgroot tools ## every scenario with every source; check-world has a sample
 	@test/t/sources --all
 
+check-deploy: deps-world pgroot tools ## the setups of docs/deploy.md under systemd, Docker and the kubelet; needs root
+	@test/run deploy
+
 MAJORS ?=
 check-matrix: tools ## the extension and the presets on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
 	+@$(again) client
@@ -235,4 +238,4 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
-	check-model check-sources check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help
+	check-model check-sources check-deploy check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help
