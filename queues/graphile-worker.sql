@@ -49,10 +49,15 @@ NEW.locked_by IS NOT NULL AND (NEW.locked_by OPERATOR(pg_catalog.=) OLD.locked_b
 -- Define: record
 unused := CASE WHEN @reparse@
                      THEN pg_catalog.set_config('@cache@_locker', NEW.locked_by, true) END;
-      PERFORM FROM @home@.@records@
-        WHERE id OPERATOR(pg_catalog.=) NEW.locked_by AND @reparse@
-          AND seen_at OPERATOR(pg_catalog.>) (pg_catalog.now() OPERATOR(pg_catalog.-) interval '1 hour');
-      IF NOT FOUND THEN
+      IF @is_serializable@ THEN
+        INSERT INTO @home@.@records@ SELECT NEW.locked_by, worker[2], pg_catalog.now()
+         WHERE @reparse@
+            ON CONFLICT DO NOTHING;
+      ELSIF NOT EXISTS (
+              SELECT FROM @home@.@records@
+               WHERE id OPERATOR(pg_catalog.=) NEW.locked_by AND @reparse@
+                 AND seen_at OPERATOR(pg_catalog.>)
+                     (pg_catalog.now() OPERATOR(pg_catalog.-) interval '1 hour')) THEN
         PERFORM @home@.@prefix@_prune();
         INSERT INTO @home@.@records@ SELECT NEW.locked_by, worker[2], pg_catalog.now()
          WHERE @reparse@
@@ -137,6 +142,9 @@ DECLARE
   busy text[];
   cutoff timestamptz;
 BEGIN
+  IF @is_serializable@ THEN
+    RETURN NULL;
+  END IF;
   PERFORM @home@.@prefix@_intact(false);  -- another role's view may have taken the table's name
   busy := ARRAY(SELECT DISTINCT locked_by FROM @table@
                  WHERE locked_at IS NOT NULL AND locked_by IS NOT NULL);
@@ -181,7 +189,9 @@ END $$;
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
 DECLARE
+  updated_at constant timestamptz := NULL;  -- for a table without this column
   job record;
   stop text;
   death record;
@@ -189,7 +199,8 @@ DECLARE
 BEGIN
   @check_presumption@;
   SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
-         job_queue_id::bigint, locked_by::text
+         job_queue_id::bigint, locked_by::text,
+         attempts >= max_attempts AND updated_at > locked_at AS is_removed
     INTO job
     FROM @table@
    WHERE id = judged_id::bigint AND attempts = judged_run::integer AND locked_at = judged_lost_at
@@ -198,6 +209,10 @@ BEGIN
     RETURN false;
   END IF;
   stop := @stop_effect@;
+  -- remove_job(), and a new job with the same key, use up the attempts of a running job.
+  IF stop = 'spared' AND job.is_removed THEN
+    stop := 'named';
+  END IF;
   death := @home@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts, stop);
   IF death.deaths > 1 THEN
     job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';

@@ -130,8 +130,10 @@ DECLARE
   registered record;
 BEGIN
   SELECT w.host, w.pid INTO host, pid FROM @home@.@prefix@_parse_name(client_name) AS w;
+  -- A wrapped worker needs no name, and under SERIALIZABLE this read can conflict with a heartbeat.
   PERFORM FROM pg_class
-    WHERE oid = to_regclass('@schema@.instance') AND pg_get_userbyid(relowner) = current_user;
+    WHERE NOT (@is_serializable@ AND starts_with(current_setting('application_name'), 'ql3:'))
+      AND oid = to_regclass('@schema@.instance') AND pg_get_userbyid(relowner) = current_user;
   IF NOT FOUND THEN
     RETURN;
   END IF;

@@ -28,7 +28,7 @@ BEGIN
     RETURN death;
   END IF;
   INSERT INTO @home@.@prefix@_deaths
-  VALUES (job, 1, (last_attempt OR max_deaths <= 1) IS TRUE, now())
+  VALUES (job, 1, (last_attempt OR max_deaths <= 1 OR stop = 'repeated') IS TRUE, now())
       ON CONFLICT DO NOTHING
   RETURNING * INTO death;
   IF NOT FOUND THEN
@@ -36,7 +36,7 @@ BEGIN
     total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
     INSERT INTO @home@.@prefix@_deaths
     VALUES (job, total,
-            (last_attempt OR total >= max_deaths OR stop = 'repeated' AND total > 1) IS TRUE, now())
+            (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now())
     RETURNING * INTO death;
   END IF;
 

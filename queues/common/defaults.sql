@@ -27,6 +27,9 @@ CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
 
 -- Define: prepare
 
+-- Statements with which the trigger can return early.
+-- Define: shortcut
+
 -- For "ql3 doctor"; see takers.sql. A queue that keeps no time of its last take also calls
 -- note_taker whenever note_is_due, which is every 2 s in a session.
 -- Define: taker_name
@@ -45,6 +48,23 @@ PERFORM @home@.@prefix@_note_taker(worker[2], CASE WHEN @reparse@ THEN @taker_na
 -- The share of the trigger's writes that first prune the records.
 -- Define: prune_rate
 0.002
+
+-- In such a transaction, a read of a table that workers write could make them fail to serialize.
+-- Define: is_serializable
+(pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
+
+-- Deletes the records of finished attempts. Matching by ctid spares a record renewed meanwhile.
+-- Define: delete_finished
+DELETE FROM @home@.@records@
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM @home@.@records@ AS a
+                                WHERE @finished@
+                                  FOR UPDATE SKIP LOCKED))
+
+-- Define: prune
+@delete_finished@
+
+-- Define: recorded_incarnations
+SELECT incarnation FROM @home@.@records@
 
 -- Define: records_fit
 true
@@ -108,6 +128,14 @@ IF evidence ->> 'ended' = 'presumed' THEN
 IF evidence ->> 'ended' = 'presumed' THEN
     PERFORM @home@.@prefix@_presumption_used();
   END IF
+
+-- Whether an earlier stop `s` counts as an overrun of the job wanted_id.
+-- Define: counts_as_overrun
+true
+
+-- What a request to stop a worker reports about its other jobs.
+-- Define: other_jobs_fate
+jsonb_build_object('others_fail', (@settings@::jsonb ->> 'on_death' = 'fail') IS TRUE)
 
 -- For a transition; see stops.sql. Without a recent stop, only the first job of a batch makes a call.
 -- Define: stop_effect

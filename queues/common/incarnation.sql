@@ -327,6 +327,12 @@ BEGIN
   END LOOP;
 END $ql3$;
 
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN QUERY SELECT job.incarnation::text FROM @source@ AS job WHERE job.incarnation IS NOT NULL;
+END $ql3$;
+
 -- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
 -- again if it is still alive. Nor does a lease whose role has no wrapper left. A forfeited wrapper
 -- must find its row, because it has a worker to kill.
@@ -348,8 +354,7 @@ BEGIN
            SELECT i.id FROM @schema@.@prefix@_incarnations AS i
             WHERE i.id = ANY (old_rows)
               AND (i.released_at IS NOT NULL OR i.renewed_at < now() - interval '2 hours')
-              AND i.id NOT IN (SELECT job.incarnation FROM @source@ AS job
-                                WHERE job.incarnation IS NOT NULL)
+              AND i.id NOT IN (SELECT @schema@.@prefix@_named_incarnations())
             LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));
 END $ql3$;
 

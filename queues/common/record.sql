@@ -1,24 +1,35 @@
--- Deletes the records of finished attempts. Fetches call this now and then, which costs less than
--- a write at the end of every job. A larger table is scanned less often. Nested loops are disabled
--- because they take quadratic time when the statistics show too few running jobs.
+-- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
+-- costs less than a write at the end of every job. A larger table is scanned less often. Nested
+-- loops are disabled because they take quadratic time when the statistics show too few running jobs.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_prune() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '10ms' SET enable_nestloop = off SET jit = off AS $$
+DECLARE
+  -- Workers under SERIALIZABLE leave all of the work to a supervisor.
+  budget constant integer := CASE WHEN pg_trigger_depth() > 0 THEN 512 ELSE 2048 END * 1024;
 BEGIN
-  -- After a rename, another role could create a view under the job table's name.
-  IF random() * pg_relation_size('@home@.@records@') < 512 * 1024
+  -- After a rename, another role could create a view under the job table's name. Two fetches that
+  -- prune at once could each wait for a record that the other has deleted.
+  IF NOT @is_serializable@ AND random() * pg_relation_size('@home@.@records@') < budget
      AND (SELECT pg_get_userbyid(relowner) = current_user
-            FROM pg_class WHERE oid = to_regclass('@table@')) THEN
-    -- EXECUTE plans for today's table sizes. Matching by ctid spares a record renewed meanwhile.
+            FROM pg_class WHERE oid = to_regclass('@table@'))
+     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                                   '@home@.@records@'::regclass::oid::integer) THEN
+    -- EXECUTE plans for today's table sizes.
     EXECUTE $prune$
-      DELETE FROM @home@.@records@
-       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM @home@.@records@ AS a
-                                WHERE @finished@
-                                  FOR UPDATE SKIP LOCKED))
+      @prune@
     $prune$;
   END IF;
 EXCEPTION WHEN OTHERS THEN
   NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- Replaces that of incarnation.sql. The source does not name the holders of a job with a doubt.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT DISTINCT name::text FROM (@recorded_incarnations@) AS named (name)
+                WHERE name IS NOT NULL;
 END $$;
 
 -- This connection's {application_name, incarnation, host, pid}. The result is cached for the
@@ -54,7 +65,8 @@ END $$;
 --
 -- An error handler around a write uses a subtransaction ID, and a backend caches only 64. So the
 -- handler covers the first 4 records of a transaction. By then, the transaction holds the locks
--- that keep both tables as they are, and the same statement runs without a handler.
+-- that keep both tables as they are, and the same statement runs without a handler. At a higher
+-- isolation level any record can conflict with a concurrent pruning, so each has the handler.
 --
 -- This runs for every updated row, and a SET clause would double its cost. Every function,
 -- operator and type is therefore qualified, also in the definitions "taken" and "record".
@@ -68,6 +80,7 @@ DECLARE
 @variables@
 BEGIN
   BEGIN
+@shortcut@
     IF (@taken@
         AND @reparse@) IS NOT TRUE THEN
       RETURN NULL;
@@ -96,7 +109,8 @@ BEGIN
       unused := pg_catalog.set_config('lock_timeout', setting, true);
       IF progress OPERATOR(pg_catalog.<>) '...' THEN
         progress := progress OPERATOR(pg_catalog.||) '.';
-      ELSIF @home@.@prefix@_records_are_plain() THEN
+      ELSIF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'read committed'
+            AND @home@.@prefix@_records_are_plain() THEN
         progress := 'proven';
       END IF;
       unused := pg_catalog.set_config('@cache@_progress', progress, true);

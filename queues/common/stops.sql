@@ -19,6 +19,8 @@ CREATE TABLE IF NOT EXISTS @home@.@prefix@_stops (
   accepted_at  timestamptz,
   outcome      text CHECK (outcome IN ('cancelled', 'requeued', 'discarded'))
 );
+-- The job has overrun --max-runtime before, and does not run again.
+ALTER TABLE @home@.@prefix@_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
 CREATE INDEX IF NOT EXISTS @prefix@_stops_incarnation ON @home@.@prefix@_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_stops;
@@ -82,18 +84,30 @@ BEGIN
   END IF;
 END $$;
 
--- What a stop means for an attempt whose worker has died. The source must still list the attempt.
+-- What a stop means for an attempt whose worker has died.
 -- NULL: no stop concerns it.
 -- named: a request names it, and the death counts as usual.
 -- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
 -- worker for each of its attempts.
 -- spared: its worker was stopped because of another job.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_effect_on(
+  worker text, judged_id text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
+                      WHEN bool_or(named AND accepted) THEN 'named'
+                      WHEN bool_or(accepted) THEN 'spared'
+                      WHEN bool_or(named) THEN 'named' END
+            FROM @home@.@prefix@_stops,
+                 LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
+                                 accepted_at IS NOT NULL) AS stop (named, accepted)
+           WHERE incarnation = worker);
+END $$;
+
+-- The same for a transition. The source must still list the attempt.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_effect(
   judged_id text, judged_run text, judged_lost_at timestamptz)
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  worker text;
-  stops record;
 BEGIN
   -- A stop precedes the verdict, so this holds for the rest of a batch.
   IF NOT EXISTS (SELECT FROM @home@.@prefix@_stops AS s
@@ -101,23 +115,9 @@ BEGIN
     PERFORM set_config('@cache@_stops', 'none', true);
     RETURN NULL;
   END IF;
-  worker := (@home@.@prefix@_stop_attempt(judged_id, judged_run, judged_lost_at)).holder;
-  SELECT bool_or(accepted_at IS NOT NULL) AS was_stopped, bool_or(named) AS named,
-         bool_or(named AND accepted_at IS NOT NULL) AS blamed,
-         bool_or(named AND accepted_at IS NOT NULL AND automatic) AS overran
-    INTO stops
-    FROM @home@.@prefix@_stops,
-         LATERAL (SELECT (job_id, run_id, lost_at) = (judged_id, judged_run, judged_lost_at))
-           AS attempt (named)
-   WHERE incarnation = worker;
-  IF stops.overran AND (SELECT outcome = 'requeued' FROM @home@.@prefix@_stops
-                         WHERE job_id = judged_id AND automatic AND accepted_at IS NOT NULL
-                           AND outcome IS NOT NULL
-                         ORDER BY requested_at DESC LIMIT 1) THEN
-    RETURN 'repeated';
-  END IF;
-  RETURN CASE WHEN stops.blamed THEN 'named' WHEN stops.was_stopped THEN 'spared'
-              WHEN stops.named THEN 'named' END;
+  RETURN @home@.@prefix@_stop_effect_on(
+    (@home@.@prefix@_stop_attempt(judged_id, judged_run, judged_lost_at)).holder, judged_id,
+    judged_lost_at);
 END $$;
 
 -- Tells "ql3 requeue" what the transition did. Needed only after a stop, or if the job has failed.
@@ -179,6 +179,8 @@ DECLARE
   worker record;
   others text[];
   result text;
+  earlier record;
+  is_repeated boolean;
   stop record;
   reply jsonb;
 BEGIN
@@ -192,8 +194,8 @@ BEGIN
   attempt := @home@.@prefix@_stop_attempt(wanted_id, wanted_run, wanted_lost_at);
   SELECT * INTO worker FROM @home@.@prefix@_incarnations WHERE id = attempt.holder;
   result := CASE WHEN attempt.listed IS NULL THEN 'stale'
-                 WHEN worker.id IS NULL THEN 'unwrapped'
                  WHEN attempt.futile THEN 'shared'
+                 WHEN worker.id IS NULL THEN 'unwrapped'
                  WHEN attempt.holder_state IN ('exited', 'expired') THEN 'dead'
                  WHEN attempt.holder_state <> 'running' THEN 'lapsed'
                  WHEN NOT worker.stoppable THEN 'old_wrapper'
@@ -211,16 +213,27 @@ BEGIN
                    ORDER BY job.started_at, job.id);
   reply := jsonb_build_object(
     'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
-    'other_jobs', others[:100], 'other_count', cardinality(others),
-    'others_fail', (@settings@::jsonb ->> 'on_death' = 'fail') IS TRUE);
+    'other_jobs', others[:100], 'other_count', cardinality(others)) || @other_jobs_fate@;
   IF dry_run THEN
     RETURN reply;
   END IF;
 
   DELETE FROM @home@.@prefix@_stops WHERE requested_at < now() - interval '30 days';
+
+  -- The count starts again when an operator retries a job that has failed or was left to them.
+  SELECT s.is_last, s.outcome INTO earlier FROM @home@.@prefix@_stops AS s
+   WHERE is_automatic AND s.job_id = wanted_id AND s.automatic AND s.accepted_at IS NOT NULL
+     AND s.lost_at <> wanted_lost_at AND @counts_as_overrun@
+   ORDER BY s.requested_at DESC LIMIT 1;
+  is_repeated := FOUND AND (earlier.outcome IS NULL OR earlier.outcome = 'requeued' AND NOT earlier.is_last);
+  -- River and Solid Queue return a job to the queue on SIGTERM, and ql3 would never get to fail it.
+  IF is_repeated AND earlier.outcome IS NULL THEN
+    grace_period := '0';
+  END IF;
+
   INSERT INTO @home@.@prefix@_stops
-         (incarnation, job_id, run_id, lost_at, grace, automatic, expires_at)
-  VALUES (worker.id, wanted_id, wanted_run, wanted_lost_at, grace_period, is_automatic,
+         (incarnation, job_id, run_id, lost_at, grace, automatic, is_last, expires_at)
+  VALUES (worker.id, wanted_id, wanted_run, wanted_lost_at, grace_period, is_automatic, is_repeated,
           clock_timestamp() + greatest(worker.lease, '30 seconds'))
   RETURNING request INTO stop;
   RETURN reply || jsonb_build_object('result', 'requested', 'request', stop.request);
@@ -252,6 +265,7 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   CASE call ->> 'action'
     WHEN 'overdue' THEN
+      PERFORM @home@.@prefix@_prune();  -- supervisors ask this every few seconds
       RETURN @home@.@prefix@_stop_overdue();
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', @home@.@prefix@_stop_progress((call ->> 'request')::uuid));

@@ -1,7 +1,7 @@
 -- The template for "ql3 attach --table", and for presets that only declare its options.
 -- src/cli/presets/table/placeholders.cpp defines the placeholders that come from the options.
 --
--- The trigger keeps one record for each running job. It lists the job's holders: every process that
+-- The triggers keep one record for each running job. It lists the job's holders: every process that
 -- has written the row since it was taken, and so may be executing it. A holder is an incarnation of
 -- "ql3 run", or '' for any other process. A job is requeued only when every holder is dead.
 
@@ -34,107 +34,33 @@ BEGIN
   END IF;
 END $$;
 
--- Define: event
-INSERT OR UPDATE OR DELETE
+-- Include: table-trigger
 
--- The end of an attempt deletes its record. Only a dropped partition or a hidden write leaves one.
--- Define: prune_rate
-0.0005
-
--- Define: variables
-  job_id @id_type@;
-  job_keys pg_catalog.text[];
-  writer pg_catalog.text;
-  job_taker pg_catalog.text;
-  change pg_catalog.text;
-
--- Define: taken
-(TG_OP OPERATOR(pg_catalog.=) 'DELETE' OR @running:NEW@
-         OR TG_OP OPERATOR(pg_catalog.=) 'UPDATE' AND @running:OLD@)
-
--- Define: prepare
-    writer := coalesce(worker[2], '');
-    change := CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN 'ended'
-                   WHEN TG_OP OPERATOR(pg_catalog.=) 'INSERT' THEN 'inserted'
-                   WHEN (@running:NEW@ AND @reparse@) IS NOT TRUE THEN 'ended'
-                   WHEN @running:OLD@ THEN 'written'
-                   ELSE 'taken' END;
-    IF change OPERATOR(pg_catalog.=) 'ended' THEN
-      job_id := CASE WHEN @reparse@ THEN @id:OLD@ END;
-    ELSE
-      job_id := CASE WHEN @reparse@ THEN @id:NEW@ END;
-      job_keys := CASE WHEN @reparse@ THEN @keys:NEW@ END;
-      IF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@
-         AND (change OPERATOR(pg_catalog.=) 'taken' OR @inserter_runs@) THEN
-        @note_taker@
-      END IF;
-    END IF;
-
--- A session's first write need not take a job.
--- Define: first_take
-
--- A record without holders is that of a job that ql3 has requeued, and carries its deaths into the
--- next attempt. Any other end resets them: a recurring task keeps its key, and would otherwise fail
--- after five deploys. A web process may insert a running row for another process to execute.
--- Define: record
-IF change OPERATOR(pg_catalog.=) 'ended' THEN
-        DELETE FROM @home@.@records@
-         WHERE id OPERATOR(pg_catalog.=) job_id
-           AND (holders IS NOT NULL OR TG_OP OPERATOR(pg_catalog.=) 'DELETE')
-        RETURNING taker INTO job_taker;
-        IF job_taker OPERATOR(pg_catalog.<>) ''
-           AND (pg_catalog.current_setting('@cache@_finishes', true)
-                OPERATOR(pg_catalog.=) @endings_identity@) IS NOT TRUE THEN
-          PERFORM @home@.@prefix@_note_ending(job_taker OPERATOR(pg_catalog.=) writer);
-        END IF;
-      ELSIF change OPERATOR(pg_catalog.=) 'written' THEN
-        UPDATE @home@.@records@
-           SET row_xmin = NEW.xmin,
-               written_at[pg_catalog.array_position(holders, writer)]
-                 = pg_catalog.statement_timestamp()
-         WHERE id OPERATOR(pg_catalog.=) job_id AND row_xmin OPERATOR(pg_catalog.=) OLD.xmin
-           AND writer OPERATOR(pg_catalog.=) ANY (holders);
-        IF NOT FOUND THEN
-          PERFORM @home@.@prefix@_note_writer(job_id::pg_catalog.text, job_keys, writer, OLD.xmin,
-                                              NEW.xmin, OLD, NEW);
-        END IF;
-      ELSE
-        job_taker := CASE WHEN change OPERATOR(pg_catalog.=) 'taken' OR @inserter_runs@
-                          THEN writer ELSE '' END;
-        INSERT INTO @home@.@records@ AS a
-        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), job_taker,
-                ARRAY[job_taker], ARRAY[pg_catalog.statement_timestamp()], change)
-            ON CONFLICT (id) DO UPDATE
-           SET row_xmin = excluded.row_xmin, generation = excluded.generation,
-               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
-               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
-               deaths = CASE WHEN a.holders IS NULL THEN a.deaths ELSE 0 END;
-      END IF
-
--- One transaction can use all three statements of "record", so that a success of one proves too
--- little about the others.
--- Define: records_fit
-ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum)
-          = '{id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause,
-              changed, joined_at, deaths}'
-      AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
-      AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
-      AND has_function_privilege(
-            '@home@.@prefix@_note_writer(text, text[], text, xid, xid, record, record)', 'EXECUTE')
-      AND has_function_privilege('@home@.@prefix@_note_ending(boolean)', 'EXECUTE')
-
--- Changes when the table is created again, so that no session relies on what the former one held.
--- Define: endings_identity
-'@home@.@prefix@_endings'::pg_catalog.regclass::pg_catalog.oid::pg_catalog.text
-
--- A subquery for each record, because a join could read the whole job table.
+-- A subquery for each record, because a join could read the whole job table. The record of a job
+-- that has overrun --max-runtime shows whether it has run normally since.
 -- Define: finished
 coalesce((SELECT NOT (@running:j@ IS TRUE
-                                 OR a.holders IS NULL AND a.taken_at > now() - interval '30 days')
+                                 OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
+                                 OR a.id::text IN (SELECT job_id FROM @home@.@prefix@_stops WHERE automatic))
                        FROM @table@ AS j WHERE @matches:j@ LIMIT 1), true)
 
+-- Define: prune
+WITH old_takes AS (
+        DELETE FROM @home@.@prefix@_takes
+         WHERE day < (SELECT max(day) FROM @home@.@prefix@_takes) - 30
+      ), pruned AS (
+        @delete_finished@
+        RETURNING taker <> '' OR ended_attempt IS NOT NULL AS has_ended)
+      INSERT INTO @home@.@prefix@_endings
+      SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM @home@.@prefix@_endings)
+       LIMIT 1
+
+-- Define: recorded_incarnations
+SELECT unnest(holders) FROM @home@.@records@
+
 -- Define: other_damage
-(SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'
+@trigger_damage@,
+      (SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'
                            ELSE 'key column %I has another type' END, wanted.name)
          FROM jsonb_to_recordset(@required_columns@::jsonb) AS wanted (name name, types text[])
          LEFT JOIN pg_attribute AS a ON a.attrelid = jobs.oid AND a.attname = wanted.name
@@ -157,10 +83,11 @@ coalesce((SELECT NOT (@running:j@ IS TRUE
 -- which has no index of ql3's.
 -- Define: attempts
 SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, changed,
-               joined_at, deaths
+               joined_at, deaths, taker, edits, time_zone
           FROM @home@.@records@
         UNION ALL
-        SELECT @id:j@, @keys:j@, NULL, NULL, @attached_at@, NULL, NULL, NULL, NULL, NULL, 0
+        SELECT @id:j@, @keys:j@, NULL, NULL, @attached_at@, NULL, NULL, NULL, NULL, NULL, 0,
+               NULL, NULL, NULL
           FROM @table@ AS j
          WHERE @home@.@prefix@_may_scan() AND @running:j@
            AND NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = @id:j@)
@@ -169,7 +96,7 @@ SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, cha
 -- marks jobs as running and hands them on. A normal exit is then no evidence. Nor is any death,
 -- once another process has ended a job.
 -- Define: takers_finish
-(SELECT bool_or(by_taker) FROM @home@.@prefix@_endings)
+(SELECT coalesce(bool_or(by_taker), @home@.@prefix@_inferred_ending()) FROM @home@.@prefix@_endings)
 
 -- Define: source_columns
 id @id_type@, run_id bigint, status text, created_at timestamptz, lost_at timestamptz,
@@ -210,16 +137,23 @@ SELECT a.id,
  CROSS JOIN LATERAL (SELECT CASE
          WHEN NOT r.is_current THEN 'unseen'
          WHEN h.holder = '' THEN a.cause
-         WHEN s.is_dead IS NOT TRUE THEN NULL
+         WHEN s.is_dead IS NOT TRUE THEN @shared_doubt@
+         WHEN a.edits IS NOT NULL AND @shared_doubt@ IS NOT NULL THEN @shared_doubt@
          WHEN NOT coalesce(@takers_finish@, i.incarnation_status IS DISTINCT FROM 0) THEN 'handoff'
-         WHEN NOT @can_fail@ AND a.deaths + 1 >= @max_deaths@ THEN 'crash loop' END) AS d (doubt)
+         WHEN NOT @can_fail@
+         THEN @home@.@prefix@_limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END) AS d (doubt)
  WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
     OR @retry_at@ <= statement_timestamp()
+
+-- Define: shared_doubt
+CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
+              THEN @home@.@prefix@_shared_doubt(a.taker, a.holders, a.edits, a.taken_at) END
 
 -- Define: stop_is_futile
 @takers_finish@ IS FALSE OR EXISTS (
          SELECT FROM @home@.@records@ AS a, unnest(a.holders) AS other
-          WHERE a.id = job.id AND other <> job.incarnation
+          WHERE a.id = job.id AND other IS DISTINCT FROM job.incarnation
+            AND (cardinality(a.holders) > 1 OR other <> a.taker)
             AND NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations
                              WHERE id = other AND released_at IS NOT NULL))
 
@@ -228,7 +162,8 @@ SELECT a.id,
 NOT (@stop_is_futile@) AND NOT EXISTS (
          SELECT FROM @home@.@records@ AS a
           WHERE a.id = job.id
-            AND (NOT @can_fail@ AND a.deaths + 1 >= @max_deaths@
+            AND (NOT @can_fail@
+                 AND @home@.@prefix@_limit_doubt(job.incarnation, a.id::text, a.taken_at, a.deaths) IS NOT NULL
                  OR a.deaths > 0 AND @retry_at@ > statement_timestamp()))
 
 -- Define: retry_at
@@ -237,12 +172,20 @@ a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
 -- Define: attempt_holders
 (SELECT holders FROM @home@.@records@ WHERE id = judged_id::@id_type@)::text[]
 
+-- A recurring task keeps its key. A run that has ended by itself since a stop resets the count.
+-- Define: counts_as_overrun
+NOT EXISTS (SELECT FROM @home@.@records@ AS a
+                      WHERE a.id = wanted_id::@id_type@ AND a.ended_attempt > s.lost_at)
+
+-- Define: other_jobs_fate
+jsonb_build_object('others_fail', @settings@::jsonb ->> 'on_death' = 'fail' OR NOT @can_requeue@,
+                          'others_lose_attempt', true)
+
 -- Section: install
 -- Include: relocate
 
 -- Include: attach-time
 
--- The trigger's INSERT relies on the order of the columns.
 CREATE TABLE IF NOT EXISTS @home@.@records@ (
   id         @id_type@ PRIMARY KEY,
   keys       text[],                -- the key's values, unless the ID is the key itself
@@ -257,6 +200,12 @@ CREATE TABLE IF NOT EXISTS @home@.@records@ (
   joined_at  timestamptz,           -- when the last holder was added
   deaths     integer NOT NULL DEFAULT 0
 );
+ALTER TABLE @home@.@records@
+  -- For each writer but the taker, the columns that its writes changed, one on each line.
+  ADD COLUMN IF NOT EXISTS edits jsonb,
+  -- The start of the last attempt under "ql3 run" that the application has ended.
+  ADD COLUMN IF NOT EXISTS ended_attempt timestamptz,
+  ADD COLUMN IF NOT EXISTS time_zone text;  -- of the taker
 CREATE INDEX IF NOT EXISTS @prefix@_attempts_taken_at ON @home@.@records@ (taken_at, id);
 
 -- What was recorded under another key, or another meaning of "running", is no evidence.
@@ -266,7 +215,7 @@ DECLARE
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM @meaning@ THEN
     DELETE FROM @home@.@records@;
-    DROP TABLE IF EXISTS @home@.@prefix@_endings;
+    DROP TABLE IF EXISTS @home@.@prefix@_endings, @home@.@prefix@_takes;
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, @meaning@);
   END IF;
   IF pg_typeof((NULL::@home@.@records@).id) <> '@id_type@'::regtype THEN
@@ -274,22 +223,6 @@ BEGIN
     DROP FUNCTION IF EXISTS @home@.@prefix@_running_jobs(boolean);
     ALTER TABLE @home@.@records@ ALTER id TYPE @id_type@ USING NULL;
   END IF;
-END $$;
-
--- Whether a job has ever been ended by its taker, or by another process. Without a key, two
--- workers cannot wait for each other here.
-CREATE TABLE IF NOT EXISTS @home@.@prefix@_endings (by_taker boolean NOT NULL);
-
-CREATE OR REPLACE FUNCTION @home@.@prefix@_note_ending(is_taker boolean) RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' SET jit = off AS $$
-BEGIN
-  IF EXISTS (SELECT FROM @home@.@prefix@_endings WHERE by_taker) THEN
-    PERFORM set_config('@cache@_finishes', @endings_identity@, false);
-  ELSIF is_taker OR NOT EXISTS (SELECT FROM @home@.@prefix@_endings) THEN
-    INSERT INTO @home@.@prefix@_endings VALUES (is_taker);
-  END IF;
-EXCEPTION WHEN OTHERS OR assert_failure THEN
-  RAISE LOG 'ql3 cannot record the end of a job: %', SQLERRM;
 END $$;
 
 -- Workers in different time zones must give one job the same ID.
@@ -309,56 +242,80 @@ SELECT CASE WHEN pg_catalog.octet_length(key) OPERATOR(pg_catalog.<=) 200
                    pg_catalog.convert_to(key, pg_catalog.getdatabaseencoding())), 'hex') END
 $$;
 
--- A write to a running row by a process that is not yet a holder. A lease takeover can change any
--- column or none, so the writer becomes a holder unless it changed only ignored columns.
-CREATE OR REPLACE FUNCTION @home@.@prefix@_note_writer(
-  job_id text, job_keys text[], writer text, old_xmin xid, new_xmin xid,
-  old_row record, new_row record)
-RETURNS void LANGUAGE plpgsql
-SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
-DECLARE
-  known record;
-  columns text[];
+-- Revision 3 had this function.
+DO $$
 BEGIN
-  SELECT holders, written_at INTO known FROM @home@.@records@
-   WHERE id = job_id::@id_type@ AND row_xmin = old_xmin AND holders IS NOT NULL AND @reparse@;
-  IF NOT FOUND THEN
-    INSERT INTO @home@.@records@
-    VALUES (job_id::@id_type@, job_keys, new_xmin, new_xmin, statement_timestamp(), '', '{""}',
-            ARRAY[statement_timestamp()], 'unseen')
-        ON CONFLICT (id) DO UPDATE
-       SET row_xmin = new_xmin, generation = new_xmin, taker = '', holders = excluded.holders,
-           written_at = excluded.written_at, cause = excluded.cause;
-    RETURN;
-  END IF;
+  EXECUTE format('DROP FUNCTION IF EXISTS %I.%I(boolean)', @home_name@, '@prefix@_note_ending');
+END $$;
 
-  BEGIN  -- This block writes nothing, so it uses no transaction ID.
-    columns := ARRAY(SELECT key FROM jsonb_each_text(to_jsonb(new_row)) AS after
-                       JOIN jsonb_each_text(to_jsonb(old_row)) AS before USING (key)
-                      WHERE after.value IS DISTINCT FROM before.value ORDER BY key);
-  EXCEPTION WHEN OTHERS THEN
-    NULL;  -- jsonb cannot hold every json value, such as \u0000.
-  END;
-  IF columns <> '{}' AND columns <@ @ignored_columns@::text[] THEN
-    UPDATE @home@.@records@ SET row_xmin = new_xmin WHERE id = job_id::@id_type@;
-    RETURN;
-  END IF;
+-- Include: table-writes
 
-  -- Dead holders are dropped, so that the list stays short. One that exited normally stays for as
-  -- long as it may have been a dispatcher.
-  SELECT array_agg(h.holder) AS holders, array_agg(h.written_at) AS written_at INTO known
-    FROM unnest(known.holders, known.written_at) AS h (holder, written_at)
-   WHERE NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations AS i
-                      WHERE i.id = h.holder AND i.released_at IS NOT NULL
-                        AND h.written_at <= i.ended_at
-                        AND (i.wait_status IS DISTINCT FROM 0 OR @takers_finish@));
-  UPDATE @home@.@records@
-     SET row_xmin = new_xmin, generation = new_xmin, joined_at = statement_timestamp(),
-         holders = array_append(known.holders, writer),
-         written_at = array_append(known.written_at, statement_timestamp()),
-         cause = CASE WHEN writer = '' THEN 'written' ELSE cause END,
-         changed = CASE WHEN writer = '' THEN columns ELSE changed END
-   WHERE id = job_id::@id_type@;
+-- A taker reports the first job that it ends. Until one has, any attempt that is over was therefore
+-- ended by another process. The result is then false, as in the table of endings, and otherwise NULL.
+-- Pruning notes such attempts too, so a sample of the records is enough.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_inferred_ending() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF current_setting('@cache@_none_ended', true) = statement_timestamp()::text THEN
+    RETURN NULL;
+  ELSIF EXISTS (SELECT FROM (SELECT * FROM @home@.@records@ ORDER BY taken_at, id LIMIT 1000) AS a
+                 WHERE a.ended_attempt IS NOT NULL
+                    OR a.taker <> '' AND (SELECT @running:j@ FROM @table@ AS j WHERE @matches:j@) IS NOT TRUE) THEN
+    RETURN false;
+  END IF;
+  PERFORM set_config('@cache@_none_ended', statement_timestamp()::text, true);
+  RETURN NULL;
+END $$;
+
+-- Whether a write that changed these columns looks like the statement with which jobs are taken: it
+-- changes nothing that a take would not, or all of the several columns that a take does.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_resembles_take(
+  changed text[], only_unwrapped_since date DEFAULT NULL)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN changed = '{}' OR changed && @running_columns@::text[] OR EXISTS (
+    SELECT FROM @home@.@prefix@_takes AS t
+     WHERE (only_unwrapped_since IS NULL OR NOT t.wrapped AND t.day >= only_unwrapped_since)
+       AND (changed <@ t.columns OR cardinality(t.columns) > 1 AND t.columns <@ changed
+                                    AND NOT changed <@ @ignored_columns@::text[]));
+END $$;
+
+-- Tells a takeover from an edit, for a job that several processes have written. Only a change to a
+-- plain column of --running is certainly a takeover.
+-- hidden: an ignored write may be the takeover of a worker that is not wrapped, and had not yet
+-- taken a job in that session.
+-- twice: the queue's own timeout, such as Laravel's retry_after, has given a live job to a second
+-- worker.
+-- edited: another job has changed this one, for example its priority, and only that worker is alive.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_shared_doubt(
+  taker text, holders text[], edits jsonb, taken_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF EXISTS (SELECT FROM jsonb_array_elements_text(edits -> '') AS edit
+              WHERE @home@.@prefix@_resembles_take(string_to_array(edit, E'\n'),
+                                                   (taken_at AT TIME ZONE 'UTC')::date - 1)) THEN
+    RETURN 'hidden';
+  END IF;
+  RETURN (
+    SELECT CASE WHEN count(*) FILTER (WHERE i.incarnation = taker OR wrote.like_a_take) > 1 THEN 'twice'
+                WHEN NOT bool_or(i.incarnation = taker OR wrote.a_takeover IS TRUE) THEN 'edited' END
+      FROM @home@.@prefix@_incarnation_states AS i,
+           LATERAL (SELECT bool_or(@home@.@prefix@_resembles_take(changed)),
+                           bool_or(changed && @lock_columns@::text[])
+                      FROM jsonb_array_elements_text(edits -> i.incarnation) AS edit,
+                           string_to_array(edit, E'\n') AS changed) AS wrote (like_a_take, a_takeover)
+     WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
+END $$;
+
+-- Why a dead worker's job is left for the operator, if there is no --fail.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_limit_doubt(
+  worker text, job_id text, taken_at timestamptz, deaths integer)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  stop constant text := @home@.@prefix@_stop_effect_on(worker, job_id, taken_at);
+BEGIN
+  RETURN CASE WHEN stop = 'repeated' THEN 'overrun'
+              WHEN stop IS DISTINCT FROM 'spared' AND deaths + 1 >= @max_deaths@ THEN 'crash loop' END;
 END $$;
 
 -- The position of the holder that the source names. It is a dead one only if all are dead. A
@@ -376,7 +333,7 @@ BEGIN
               (i.incarnation_state <> 'lapsed' AND h.written_at <= i.incarnation_ended_at) IS TRUE,
               (i.incarnation_status = 0 AND @takers_finish@ IS NULL) IS TRUE DESC,
               (i.incarnation_state = 'presumed') IS TRUE DESC,
-              i.incarnation_ended_at DESC, h.place DESC
+              i.incarnation_ended_at DESC, h.place
      LIMIT 1);
 END $$;
 
@@ -395,12 +352,24 @@ BEGIN
     WHEN doubt = 'inserted' THEN
       'This job was inserted as running. If the process that inserts a job also executes it, run: '
       '@repair@ --inserter-runs'
-    WHEN doubt = 'written' AND changed <> '{}' THEN format(
+    WHEN doubt = 'written' AND NOT @home@.@prefix@_resembles_take(changed) THEN format(
       'A process outside ql3 run changed %s of this running job, and may have taken it over. If '
       'such a change is harmless, run: @repair@ --ignore-columns %L',
       array_to_string(changed, ', '), columns)
     WHEN doubt = 'written' THEN
       'A process outside ql3 run updated this running job, and may have taken it over.'
+    WHEN doubt = 'hidden' THEN
+      'A process outside ql3 run changed ignored columns of this job in the way that such a process '
+      'takes jobs, and may have taken it over. Start every worker with ql3 run.'
+    WHEN doubt = 'twice' THEN
+      'Two live workers have taken this job, and both may be running it. Raise the queue''s own '
+      'timeout above your longest job.'
+    WHEN doubt = 'edited' THEN
+      'The worker that took this job is not known to be alive. Another worker has changed the job, '
+      'and may have taken it over. Requeue it if that worker only edits jobs.'
+    WHEN doubt = 'overrun' THEN
+      'The job has overrun --max-runtime twice, and its worker was stopped. Without --fail, it is '
+      'left for the operator.'
     WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded, for example while triggers were disabled.'
@@ -450,15 +419,27 @@ END $$;
 
 -- Include: stops
 
+-- The time zone that the table's owner gets at login, or NULL for the server's.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_login_time_zone() RETURNS text
+LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+SELECT substr(setting, length('timezone=') + 1) FROM pg_db_role_setting, unnest(setconfig) AS setting
+ WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = current_user))
+   AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_catalog))
+   AND starts_with(lower(setting), 'timezone=')
+ ORDER BY setrole DESC, setdatabase DESC LIMIT 1
+$$;
+
 -- In statements on the job table, a column hides a variable, so these use only names with "ql3_".
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+RETURNS boolean LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET TimeZone = 'UTC' SET jit = off AS $$
 #variable_conflict use_column
 DECLARE
   ql3_id constant @id_type@ := judged_id;
   ql3_keys text[];
   ql3_deaths integer;
+  ql3_time_zone text;
   ql3_is_last boolean;
   ql3_is_running boolean;
   worker_state text;
@@ -470,7 +451,8 @@ DECLARE
 BEGIN
   @check_presumption@;
   -- The lock waits for an uncommitted takeover, whose record the next statement then sees.
-  SELECT a.keys, a.deaths INTO ql3_keys, ql3_deaths FROM (@attempts@) AS a
+  SELECT a.keys, a.deaths, a.time_zone INTO ql3_keys, ql3_deaths, ql3_time_zone
+    FROM (@attempts@) AS a
    WHERE a.id = ql3_id LIMIT 1;
   PERFORM FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE;
   SELECT incarnation_state INTO worker_state FROM @source@
@@ -486,13 +468,18 @@ BEGIN
     DELETE FROM @home@.@prefix@_deaths WHERE job_id = judged_id;
   END IF;
 
-  -- The options, and the application's own triggers, use unqualified names.
+  -- The options, and the application's own triggers, use unqualified names. A timestamp column
+  -- holds the worker's local time.
+  IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
+    PERFORM set_config('TimeZone', coalesce(ql3_time_zone, @home@.@prefix@_login_time_zone()), true);
+  END IF;
   SET LOCAL search_path = @search_path@;
   SELECT (@fail_when@) INTO ql3_is_last FROM @table@ WHERE @is_wanted_row@;
   SET LOCAL search_path = pg_catalog, pg_temp;
 
   death := @home@.@prefix@_count_death(judged_id, ql3_is_last, stop);
-  must_fail := @can_fail@ AND (death.failed OR NOT @can_requeue@);
+  -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
+  must_fail := @can_fail@ AND (death.failed OR ql3_is_last IS TRUE OR NOT @can_requeue@);
   ql3_deaths := greatest(ql3_deaths, death.deaths);
   UPDATE @home@.@records@
      SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END
@@ -516,7 +503,7 @@ BEGIN
   IF must_fail THEN
     DELETE FROM @home@.@records@ WHERE id = ql3_id;
   END IF;
-  IF stop IS NOT NULL OR must_fail THEN
+  IF must_fail OR current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
   fate := CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
@@ -544,6 +531,4 @@ INSERT INTO @home@.@records@
 SELECT @id:j@, @keys:j@, j.xmin, j.xmin, @attached_at@, '', '{""}', ARRAY[now()], 'earlier'
   FROM @table@ AS j WHERE @running:j@ ORDER BY j.xmin::text
     ON CONFLICT DO NOTHING;
-DELETE FROM @home@.@records@
- WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM @home@.@records@ AS a
-                          WHERE @finished@ FOR UPDATE SKIP LOCKED));
+@prune@;

@@ -34,4 +34,4 @@ SELECT a.id::text, a.taken_at <= @home@.@prefix@_attached_at() OR a.cause = 'uns
 -- Section: unfinished
 SELECT a.id::text FROM @home@.@records@ AS a
  WHERE a.id = ANY (@ids@::@id_type@[])
-   AND (SELECT a.holders IS NOT NULL OR j.xmin = a.xmin FROM @table@ AS j WHERE @matches:j@)
+   AND (SELECT @running:j@ OR a.holders IS NULL AND j.xmin = a.xmin FROM @table@ AS j WHERE @matches:j@)

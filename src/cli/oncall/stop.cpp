@@ -94,8 +94,10 @@ StopReply WorkerStop::submit(const std::string& reason, Milliseconds grace, bool
   return {result_in(reply),
           fmt::format("{} on {} (PID {})", reply.value("worker", ""), reply.value("host", ""),
                       reply.value("pid", 0)),
-          reply.value("other_jobs", std::vector<std::string>()), reply.value("other_count", 0),
-          reply.value("others_fail", false)};
+          reply.value("other_jobs", std::vector<std::string>()),
+          reply.value("other_count", 0),
+          reply.value("others_fail", false),
+          reply.value("others_lose_attempt", false)};
 }
 
 std::string WorkerStop::progress() {
@@ -147,11 +149,17 @@ std::string stop_result_text(const std::string& result) {
 
 std::string other_jobs_text(const StopReply& reply) {
   if (reply.other_count == 0) return "The worker has no other job of this kind.";
+  const char* fate =
+      "runs again without losing an attempt, even if it permits only one. A job that the "
+      "application has removed or cancelled does not run again";
+  if (reply.others_fail) {
+    fate = "fails, as with --on-death fail";
+  } else if (reply.others_lose_attempt) {
+    fate = "runs again, but has used an attempt. It fails if that was its last or only attempt";
+  }
   return fmt::format(
       "The worker has {}. Any that outlasts the grace period is interrupted, and {}.",
-      counted(reply.other_count, "other job"),
-      reply.others_fail ? "fails because of --on-death fail"
-                        : "runs again without losing an attempt");
+      counted(reply.other_count, "other job"), fate);
 }
 
 }  // namespace ql3::cli::oncall

@@ -21,7 +21,8 @@ struct StopReply {
   std::string worker = {};                   // its tag, host and process ID
   std::vector<std::string> other_jobs = {};  // the first 100
   std::int64_t other_count = 0;
-  bool others_fail = false;  // --on-death fail
+  bool others_fail = false;          // --on-death fail, or a table without --requeue
+  bool others_lose_attempt = false;  // ql3 does not know how the table counts attempts
 };
 
 class WorkerStop {

@@ -31,6 +31,8 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
+  // A subscriber needs the tables and columns of the new revision first.
+  if (queue.installed_revision < queue.preset.revision) settings.allow_published = false;
   if (request.allow_published) settings.allow_published = true;
   if (request.max_runtime) settings.max_runtime = *request.max_runtime;
   if (request.max_deaths) {

@@ -3,7 +3,7 @@
 import signal
 
 from release import build_cli
-from suite import needs_slots, scenario, send, until
+from suite import needs_slots, only, scenario, send, until
 
 # A renewal, and so a check for requests, every second.
 QUICK = ("--no-freeze", "--lease", "6s")
@@ -68,14 +68,34 @@ def hung_job(site):
 
 
 @scenario(needs_slots, lambda source, _: None if source.last_attempt else "the table stores no attempt limit",
-          lambda source, _: "not yet" if source.kind == "tasks" else None,
-          ci=["graphile_worker", "pg_boss", "river"])
-def bystander_on_its_last_attempt(site):
+          ci=["graphile_worker", "pg_boss", "river", "tasks"])
+def bystander_on_its_only_attempt(site):
     site.supervise()
     site.add("hung", "last")
     site.last_attempt("last")
-    worker = site.hold("a", "hung", "last", options=QUICK)
-    site.await_renewal(worker)
+    site.await_renewal(site.hold("a", "hung", "last", options=QUICK))
+    command = site.stop_worker("hung", "0s")
+    command.wait(120)
+    until(lambda: site.state("last") != "running", "the other job's recovery")
+    state, promise = ("failed", "fails if that was its last or only") if site.source.is_table else ("waiting", "even if it permits only one")
+    site.same(site.state("last"), state, "it runs again, or is visibly failed")
+    site.has(command.output(), promise, "as the command has said")
+    if state == "waiting":
+        site.hold("b", "hung", "last")
+
+
+# How an application removes or cancels a running job, where that leaves it marked as running.
+REMOVE = {
+    "graphile_worker": "UPDATE graphile_worker._private_jobs SET key = 'k' WHERE id = %(id)s; SELECT graphile_worker.remove_job('k')",
+    "procrastinate": "SELECT procrastinate_cancel_job_v1(%(id)s, true, false)",
+    "river": "UPDATE river_job SET metadata = metadata || jsonb_build_object('cancel_attempted_at', now()) WHERE id = %(id)s"}
+
+
+@scenario(only(*REMOVE, because="a removed job is no longer running, or a running job cannot be removed"), ci=["graphile_worker"])
+def removed_bystander(site):
+    site.supervise()
+    site.await_renewal(site.hold("a", "hung", "removed", options=QUICK))
+    site.sql(REMOVE[site.kind], id=site.ids["removed"])
     site.stop_worker("hung", "0s").wait(120)
-    site.hold("b", "hung", "last")
-    site.same(site.starts("last"), ["a", "b"], "it runs again")
+    until(lambda: site.state("removed") != "running", "the other job's recovery")
+    site.same(site.state("removed"), "failed", "it does not come back")

@@ -120,6 +120,19 @@ std::string sql_or(std::string_view option, const std::string& text, std::string
   return text.empty() ? std::string(otherwise) : join_sql(split_sql(option, text));
 }
 
+// The columns of --running as an array literal. A JSON column also holds other fields.
+std::string running_columns(const JobTable& table, bool with_json) {
+  const std::vector<SqlToken> tokens = split_sql("--running", table.options.running);
+  std::vector<std::string> names;
+  for (const TableColumn& column : table.columns) {
+    const bool is_used = std::ranges::any_of(
+        tokens, [&](const SqlToken& each) { return each.is_name() && each.value == column.name; });
+    if (is_used && (with_json || !has_type(column, {"json", "jsonb"})))
+      names.push_back(column.name);
+  }
+  return sql_literal(array_parameter(names));
+}
+
 // Changes whenever the records that were made so far stop being evidence.
 std::string meaning_of(const JobTable& table, const KeySql& key) {
   const std::string running = qualified_condition(table.options.running, table.columns, "");
@@ -167,6 +180,9 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
       {"@scan_cost_max@", key.is_indexed_id() ? "2000" : "200"},
       {"@search_path@", search_path + "pg_temp"},
       {"@ignored_columns@", sql_literal(array_parameter(ignored_columns(options)))},
+      {"@running_columns@", running_columns(table, true)},
+      {"@lock_columns@", running_columns(table, false)},
+      {"@key_is_id@", boolean(key.is_id())},
       {"@inserter_runs@", boolean(options.inserter_runs)},
       {"@can_requeue@", boolean(!options.requeue.empty())},
       {"@can_fail@", boolean(!options.fail.empty())},

@@ -1,0 +1,200 @@
+-- How the triggers of table.sql record a job's holders. These definitions complete record.sql.
+--
+-- Only a write to a running row costs a write here. The end of an attempt leaves its record for the
+-- next pruning. Under SERIALIZABLE, a read of ql3's tables would make the transactions of unrelated
+-- jobs conflict. So every access to a record is an INSERT ... ON CONFLICT, which takes no predicate
+-- lock under any plan.
+
+-- Define: prune_rate
+0.0005
+
+-- Define: variables
+  job_id @id_type@;
+  job_keys pg_catalog.text[];
+  writer pg_catalog.text;
+  job_taker pg_catalog.text;
+  change pg_catalog.text;
+
+-- Whether this session need not report the end of a job; see takers_finish. The triggers' argument
+-- differs after each attach, so that no session relies on a table that was created again.
+-- Define: ignores_endings
+(pg_catalog.current_setting('@cache@_finishes', true) OPERATOR(pg_catalog.=) TG_ARGV[0])
+
+-- The IDs of the jobs that this statement has taken, and that have no record yet.
+-- Define: batch
+pg_catalog.current_setting('@cache@_batch', true)
+
+-- Define: shortcut
+    IF (@running:NEW@ AND @reparse@) IS NOT TRUE THEN
+      IF (@running:OLD@ AND @reparse@
+          AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:')
+          AND @ignores_endings@ IS NOT TRUE) IS NOT TRUE THEN
+        RETURN NULL;
+      END IF;
+    ELSIF pg_catalog.octet_length(@batch@) OPERATOR(pg_catalog.<@) '[1,4000)'::pg_catalog.int4range
+          AND TG_OP OPERATOR(pg_catalog.=) 'UPDATE' AND @running:OLD@ IS NOT TRUE AND @reparse@
+          AND pg_catalog.pg_trigger_depth() OPERATOR(pg_catalog.=) 1 THEN
+      unused := CASE WHEN @reparse@ THEN pg_catalog.set_config('@cache@_batch', @batch@
+                       OPERATOR(pg_catalog.||) ',' OPERATOR(pg_catalog.||) @id:NEW@::pg_catalog.text, true) END;
+      RETURN NULL;
+    END IF;
+
+-- Define: taken
+true
+
+-- A session's first write need not take a job.
+-- Define: first_take
+
+-- A web process may insert a running row for another process to execute.
+-- Define: prepare
+    writer := coalesce(worker[2], '');
+    change := CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'INSERT' THEN 'inserted'
+                   WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE'
+                        OR (@running:NEW@ AND @reparse@) IS NOT TRUE THEN 'ended'
+                   WHEN @running:OLD@ THEN 'written'
+                   ELSE 'taken' END;
+    IF change OPERATOR(pg_catalog.=) 'ended' THEN
+      IF writer OPERATOR(pg_catalog.=) '' OR @home@.@prefix@_knows_endings(TG_ARGV[0]) THEN
+        RETURN NULL;
+      END IF;
+      job_id := CASE WHEN @reparse@ THEN @id:OLD@ END;
+      job_keys := CASE WHEN @reparse@ THEN @keys:OLD@ END;
+    ELSE
+      job_id := CASE WHEN @reparse@ THEN @id:NEW@ END;
+      job_keys := CASE WHEN @reparse@ THEN @keys:NEW@ END;
+      IF change OPERATOR(pg_catalog.=) 'inserted' AND NOT @inserter_runs@ THEN
+        writer := '';
+      ELSIF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@ THEN
+        IF change OPERATOR(pg_catalog.=) 'taken' THEN
+          PERFORM @home@.@prefix@_note_take(writer, TG_ARGV[0], OLD, NEW) WHERE @reparse@;
+        END IF;
+        @note_taker@
+      END IF;
+    END IF;
+
+-- Define: insert_record
+INSERT INTO @home@.@records@ AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone)
+
+-- Define: new_attempt
+pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone')
+
+-- The record of a job whose earlier writes the trigger has not seen.
+-- Define: unseen_attempt
+pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL
+
+-- A record without holders is that of a job that ql3 has requeued, and carries its deaths into the
+-- next attempt. Any other end resets them: a recurring task keeps its key, and would otherwise fail
+-- after five deploys.
+-- Define: replace_record
+ON CONFLICT (id) DO UPDATE
+           SET row_xmin = excluded.row_xmin, generation = excluded.generation,
+               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
+               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
+               edits = NULL, time_zone = excluded.time_zone,
+               deaths = CASE WHEN a.holders IS NULL AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+                             THEN a.deaths ELSE 0 END,
+               ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
+                                    ELSE a.ended_attempt END
+
+-- DO NOTHING starts faster than DO UPDATE, and most jobs have no record yet.
+-- Define: record
+IF @batch@ OPERATOR(pg_catalog.<>) '' THEN
+        PERFORM @home@.@prefix@_record_batch(TG_RELID);
+      END IF;
+      IF change OPERATOR(pg_catalog.=) 'written' THEN
+        @insert_record@
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, @unseen_attempt@)
+            ON CONFLICT (id) DO UPDATE
+           SET row_xmin = excluded.row_xmin,
+               written_at[pg_catalog.array_position(a.holders, writer)]
+                 = pg_catalog.statement_timestamp()
+         WHERE a.row_xmin OPERATOR(pg_catalog.=) OLD.xmin AND a.taker OPERATOR(pg_catalog.=) writer
+           AND writer OPERATOR(pg_catalog.=) ANY (a.holders);
+        IF NOT FOUND THEN
+          PERFORM @home@.@prefix@_note_writer(job_id::pg_catalog.text, job_keys, writer, OLD.xmin,
+                                              NEW.xmin, OLD, NEW);
+        END IF;
+      ELSIF change OPERATOR(pg_catalog.=) 'ended' THEN
+        @insert_record@
+        VALUES (job_id, job_keys, OLD.xmin, OLD.xmin, @unseen_attempt@)
+            ON CONFLICT (id) DO UPDATE SET taker = a.taker
+        RETURNING a.taker INTO job_taker;
+        IF job_taker OPERATOR(pg_catalog.=) writer THEN
+          PERFORM @home@.@prefix@_note_own_ending(TG_ARGV[0]);
+        END IF;
+      ELSE
+        IF progress OPERATOR(pg_catalog.=) 'proven' AND change OPERATOR(pg_catalog.=) 'taken'
+           AND TG_ARGV[1] OPERATOR(pg_catalog.=) 'batches' THEN
+          IF @home@.@prefix@_starts_batch(TG_RELID, NEW.xmin, job_id::pg_catalog.text) THEN
+            RETURN NULL;
+          END IF;
+        END IF;
+        @insert_record@
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, @new_attempt@)
+            ON CONFLICT DO NOTHING;
+        IF NOT FOUND THEN
+          @insert_record@
+          VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, @new_attempt@)
+              @replace_record@;
+        END IF;
+      END IF
+
+-- One transaction can use all the statements of "record", so that a success of one proves too
+-- little about the others.
+-- Define: records_fit
+ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum)
+          = '{id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause,
+              changed, joined_at, deaths, edits, ended_attempt, time_zone}'
+      AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
+      AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
+      AND has_function_privilege(
+            '@home@.@prefix@_note_writer(text, text[], text, xid, xid, record, record)', 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_note_own_ending(text)', 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_starts_batch(oid, xid, text)', 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_record_batch(oid)', 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_prune()', 'EXECUTE')
+
+-- A statement trigger costs almost nothing for each row, but does not fire for a direct write to a
+-- partition, nor for a write through a parent. Those tables need the row trigger for inserts too.
+-- Define: start_recording
+DO $$
+DECLARE
+  jobs constant regclass := '@table@';
+  attach constant text := extract(epoch FROM clock_timestamp());
+  stands_alone constant boolean := (SELECT relkind = 'r' FROM pg_class WHERE oid = jobs)
+                                   AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = jobs);
+BEGIN
+  EXECUTE format(
+    'CREATE TRIGGER ql3_taken AFTER %s ON %s FOR EACH ROW EXECUTE FUNCTION %s(%L, %L)',
+    CASE WHEN stands_alone AND NOT @inserter_runs@ THEN 'UPDATE' ELSE 'INSERT OR UPDATE' END, jobs,
+    '@home@.@prefix@_taken', attach, CASE WHEN stands_alone AND @key_is_id@ THEN 'batches' ELSE '' END);
+  EXECUTE format(
+    'CREATE TRIGGER ql3_deleted AFTER DELETE ON %s FOR EACH ROW'
+    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%3$L)',
+    jobs, '@cache@_finishes', attach, '@home@.@prefix@_taken');
+  EXECUTE format(
+    'CREATE TRIGGER ql3_deleting BEFORE DELETE ON %s FOR EACH STATEMENT EXECUTE FUNCTION %s(%L)',
+    jobs, '@home@.@prefix@_deleting', attach);
+  CREATE TRIGGER ql3_written AFTER UPDATE OR DELETE ON @table@
+    FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_written();
+  IF stands_alone AND NOT @inserter_runs@ THEN
+    CREATE TRIGGER ql3_inserted AFTER INSERT ON @table@ REFERENCING NEW TABLE AS ql3_new_rows
+      FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_inserted();
+  END IF;
+END $$;
+
+-- Define: trigger_damage
+(SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
+         FROM pg_trigger AS taken,
+              LATERAL (SELECT taken.tgtype & 4 <> 0) AS sees (inserts),
+              unnest('{ql3_deleted, ql3_deleting, ql3_written, ql3_inserted}'::name[]) AS wanted
+        WHERE taken.tgrelid = jobs.oid AND taken.tgname = 'ql3_taken'
+          AND NOT (wanted = 'ql3_inserted' AND sees.inserts)
+          AND NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
+        LIMIT 1),
+      (SELECT 'the table has become a partition or a child of another'
+         FROM pg_trigger JOIN pg_inherits ON inhrelid = tgrelid
+        WHERE tgrelid = jobs.oid AND tgname = 'ql3_inserted' LIMIT 1)

@@ -1,0 +1,75 @@
+"""With the options of --table, ql3 tells a takeover from an edit."""
+
+import re
+
+from suite import PROGRAM, only_tables, scenario, until
+from suite.sessions import WRITES, SessionWorker
+
+
+def taken(site, *jobs, attach=()):
+    """Returns a worker that has taken these jobs, and the job "witness"."""
+    site.supervise(attach=attach)
+    site.add("first", "witness", *jobs)
+    worker = SessionWorker(site)
+    worker.take("first")
+    worker.finish("first")
+    for job in (*jobs, "witness"):
+        worker.take(job)
+    return worker
+
+
+def kill(site, worker):
+    """Returns once the supervisor has acted on the death."""
+    worker.die()
+    site.await_state("witness", "waiting")
+
+
+def needs_attention(site, advice):
+    return until(lambda: advice in site.ql3("status"), "the advice in ql3 status") and site.start(PROGRAM, "status", "--check").wait(120) == 1
+
+
+def advice(site, job):
+    return (site.listed(job, "ql3_advice") or [None])[0] or ""
+
+
+@scenario(only_tables)
+def edit_by_another_worker(site):
+    taker, editor = taken(site, "job"), SessionWorker(site)
+    editor.edit("job")
+    site.same(site.listed("job", "incarnation_state, ql3_advice"), ("running", None), "an edit of a live job needs no attention")
+    kill(site, taker)
+    site.same((site.state("job"), site.listed("job", "incarnation_state")), ("running", (None,)), "the editor does not make it alive")
+    site.ok(needs_attention(site, "only edits jobs"), "it needs attention")
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET released_at = released_at - interval '1 day'")
+    editor.call("prune()")
+    site.same(site.db.value(f"SELECT count(*) FROM {site.own('incarnations')}"), 2, "an incarnation stays while a record names it")
+    editor.die()
+    site.await_state("job", "waiting")
+
+
+@scenario(only_tables, ci=["laravel", "tasks"])
+def two_live_takers(site):
+    first, second = taken(site, "job"), SessionWorker(site)
+    second.take_over("job")
+    site.has(advice(site, "job"), "Two live workers", "the source reports it")
+    site.ok(needs_attention(site, "Two live workers"), "it needs attention")
+    kill(site, first)
+    site.same(site.state("job"), "running", "the death of one requeues nothing")
+
+
+@scenario(only_tables, ci=["delayed_job", "tasks"])
+def ignored_columns(site):
+    _, takeover, edit, _ = WRITES[site.kind]
+    columns = re.findall(r"(\w+) = ", f"{takeover}, {edit}")
+    jobs = ("edited", "by_a_wrapped_worker", "by_a_busy_worker", "by_a_new_session", "other")
+    taker = taken(site, *jobs[:-1], attach=("--ignore-columns", ",".join(columns)))
+    site.add("other")
+    SessionWorker(site, wrapped=False).edit("edited")
+    SessionWorker(site).take_over("by_a_wrapped_worker")
+    SessionWorker(site, wrapped=False).take_over("by_a_new_session")
+    busy = SessionWorker(site, wrapped=False)
+    busy.take("other")
+    busy.take_over("by_a_busy_worker")
+    kill(site, taker)
+    site.await_state("edited", "waiting")
+    site.same({job: site.state(job) for job in jobs[1:-1]}, dict.fromkeys(jobs[1:-1], "running"), "they hide an edit, and no takeover")
