@@ -66,7 +66,7 @@ ConnectionOptions QueueReader::collecting_results(ConnectionOptions options) {
   return options;
 }
 
-std::vector<presets::Queue> QueueReader::queues() {
+const std::vector<presets::Queue>& QueueReader::queues() {
   if (BootClock::now() < expires_) return queues_;
   queues_ = presets::detect_queues(connection_);
   std::erase_if(queues_, [](const presets::Queue& queue) {

@@ -21,7 +21,7 @@ class QueueReader {
   Connection& connection() { return connection_; }
 
   // The queues that are set up or could be. They are detected again after half a minute.
-  std::vector<presets::Queue> queues();
+  const std::vector<presets::Queue>& queues();
 
   // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
   bool has_table(const presets::Queue& queue, const std::string& suffix);

@@ -28,6 +28,8 @@ constexpr const char* healthy_jobs_of_kind =
     " FROM (SELECT pg_catalog.to_jsonb(u) -> 'healthy'::text AS healthy"
     " FROM ql3_watch.unmirrored_jobs AS u WHERE kind = $1::text OFFSET 0) AS pull";
 
+}  // namespace
+
 std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::string& kind) {
   std::vector<Job> jobs;
   if (!has_trusted_mirror(connection)) return jobs;
@@ -46,8 +48,6 @@ std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::strin
   }
   return jobs;
 }
-
-}  // namespace
 
 std::vector<Row> read_unmirrored_jobs(Connection& connection) {
   if (!has_trusted_mirror(connection)) return {};

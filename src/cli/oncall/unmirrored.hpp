@@ -19,4 +19,7 @@ std::vector<Job> read_oldest_jobs(Connection& connection, const std::string& kin
 // Rows of worker, jobs, reason, the age of the check, and state.
 std::vector<Row> read_unmirrored_workers(Connection& connection, const std::string& kind);
 
+// Up to 100. They have no attempt, so no action applies to them.
+std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::string& kind);
+
 }  // namespace ql3::cli::oncall

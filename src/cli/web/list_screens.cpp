@@ -38,14 +38,28 @@ std::size_t requested_page(const Fields& fields) {
 }
 
 // "12 more jobs" if ql3 watch leaves that many out of the list.
-ValueList omitted_jobs(Connection& connection, const std::string& kind, const std::string& state) {
+ValueList omitted_jobs(Connection& connection, const std::string& kind, const std::string& state,
+                       std::int64_t shown) {
   ValueList omitted;
   if (!state.empty() && state != "alive") return omitted;
   for (const oncall::Row& row : oncall::read_unmirrored_jobs(connection)) {
-    if (row[0] == kind && row.number(1) > 0)
-      omitted.emplace_back(oncall::counted(row.number(1), "more job"));
+    if (row[0] == kind && row.number(1) > shown)
+      omitted.emplace_back(oncall::counted(row.number(1) - shown, "more job"));
   }
   return omitted;
+}
+
+// ql3 watch reports the oldest of the healthy jobs that it does not mirror. Returns how many were
+// added.
+std::int64_t add_healthy_jobs(Connection& connection, const std::string& kind,
+                              std::vector<oncall::Job>& jobs) {
+  const std::int64_t before = std::ssize(jobs);
+  for (oncall::Job& job : oncall::read_oldest_unmirrored(connection, kind)) {
+    if (jobs.size() < jobs_per_page &&
+        std::ranges::find(jobs, job.id, &oncall::Job::id) == jobs.end())
+      jobs.push_back(std::move(job));
+  }
+  return std::ssize(jobs) - before;
 }
 
 void search_kind(Connection& connection, const std::string& kind, const std::string& id,
@@ -112,6 +126,9 @@ Page jobs_screen(const Visit& visit) {
                                            .limit = jobs_per_page + 1});
   const bool has_next = jobs.size() > jobs_per_page;
   if (has_next) jobs.pop_back();
+  const bool wants_healthy = page == 1 && fields.find("state").value_or("alive") == "alive" &&
+                             !fields.find("q") && !fields.find("host");
+  const std::int64_t healthy = wants_healthy ? add_healthy_jobs(visit.connection, kind, jobs) : 0;
   ValueList rows;
   for (const oncall::Job& job : jobs) rows.emplace_back(values_of(job));
 
@@ -129,7 +146,7 @@ Page jobs_screen(const Visit& visit) {
            {"q", query["q"]},
            {"host", query["host"]},
            {"jobs", rows},
-           {"omitted", omitted_jobs(visit.connection, kind, query["state"])},
+           {"omitted", omitted_jobs(visit.connection, kind, query["state"], healthy)},
            {"has_jobs", !rows.empty()},
            {"page", std::to_string(page)},
            {"here", page_link(page)},

@@ -33,11 +33,11 @@ Values problem_values(const oncall::Problem& problem, const std::string& dsn) {
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
 }
 
-// ql3 watch lists healthy jobs only by worker.
+// Without a current check, the jobs that ql3 watch does not mirror are listed only by worker.
 std::string count_link(const std::string& kind, const std::string& state,
                        const oncall::KindCounts& counts) {
   const bool is_unlisted =
-      counts.unmirrored > 0 && state == (counts.jobs.at("alive") > 0 ? "alive" : "unchecked");
+      counts.unmirrored > 0 && state == "unchecked" && counts.jobs.at("alive") == 0;
   return is_unlisted ? "/workers" : link_to("/jobs", {{"kind", kind}, {"state", state}});
 }
 

@@ -23,6 +23,7 @@ Values values_of(const oncall::Job& job) {
           {"reason", job.reason},
           {"run", job.run_id},
           {"checked", oncall::ago(job.check_age)},
+          {"is_mirrored", !job.attempt.empty()},
           {"selection", selection_of(job)}};
 }
 

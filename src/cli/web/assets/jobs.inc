@@ -29,16 +29,16 @@
       {{#jobs}}
       <tr>
         <td>
-          {{#can_act}}
+          {{#can_act}}{{#is_mirrored}}
           <input type="checkbox" name="job" value="{{selection}}" aria-label="Select job {{id}}"
                  {{#all_selected}}checked{{/all_selected}}>
-          {{/can_act}}
+          {{/is_mirrored}}{{/can_act}}
           <a href="{{link}}">{{id}}</a> {{type}}
         </td>
         <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
         <td>{{worker}}</td>
         <td>{{age}}</td>
-        <td class="muted">{{reason}} <small>(checked {{checked}})</small></td>
+        <td class="muted">{{#is_mirrored}}{{reason}} <small>(checked {{checked}})</small>{{/is_mirrored}}{{^is_mirrored}}its worker was alive at the last check{{/is_mirrored}}</td>
       </tr>
       {{/jobs}}
     </tbody>
@@ -47,7 +47,7 @@
 {{/has_jobs}}
 {{^has_jobs}}<p class="card muted">No listed job matches.</p>{{/has_jobs}}
 {{#omitted}}
-<p class="muted">Not listed: {{.}} with a live worker. The <a href="/workers">workers</a> page has the oldest; use the search box to open another by its id.</p>
+<p class="muted">Not listed: {{.}} with a live worker. Use the search box to open one by its id.</p>
 {{/omitted}}
 <nav class="bar" aria-label="Pages">
   {{#has_previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/has_previous}}

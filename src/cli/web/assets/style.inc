@@ -93,7 +93,9 @@ button.primary { border-color: var(--accent); background: var(--accent); color: 
 
 @media (max-width: 720px) {
   h1 { font-size: 1.4rem; }
+  header nav { column-gap: 1rem; }
   header form { width: 100%; }
+  .database { flex: 1 1 0; min-width: 3rem; }
   .item { grid-template-columns: 1fr; }
   .filters { grid-template-columns: 1fr 1fr; }
   thead { display: none; }
