@@ -24,6 +24,7 @@ struct SourceName {
   std::string owner = {};         // of the shared tables
   int revision = 0;               // of the shared tables
   bool is_damaged = false;        // one of the shared objects is missing
+  bool has_holders = false;       // the view is that of --table, whose records list holders
 
   bool is_shared() const { return revision >= 2; }
 };

@@ -105,6 +105,7 @@ class SourceSetup {
         if (!source.is_preset || source.kind != queue.settings.kind) continue;
         source.view = home + "." + queue.preset.source_name();
         source.transition = home + "." + queue.preset.requeue_name();
+        source.has_holders = queue.settings.table.has_value();
       }
     }
   }

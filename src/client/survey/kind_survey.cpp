@@ -86,27 +86,46 @@ KindSurvey::KindSurvey(std::string kind, SurveyStore& store, Milliseconds rechec
 
 KindSurvey::Candidates KindSurvey::run(const Check& check, Clock::Time now,
                                        const BatchObserver& observe) {
-  const std::vector<SurveyPosition> positions = read_workers(now, observe);
+  // After an error, the next survey starts over.
+  Progress progress = std::exchange(interrupted_, {}).value_or(Progress());
+  if (std::deque<SurveyedJob> exited = read_batches(progress, observe); !exited.empty()) {
+    interrupted_ = std::move(progress);
+    return {std::move(exited), {}};
+  }
+  note_loads(progress.loads, now);
   check_workers(check, now);
-  Candidates candidates = list_jobs(positions, check, now);
+  Candidates candidates = list_jobs(progress.positions, check, now);
   log_changes();
   return candidates;
 }
 
-std::vector<SurveyPosition> KindSurvey::read_workers(Clock::Time now,
-                                                     const BatchObserver& observe) {
-  for (auto& [identity, worker] : workers_) worker.batches.clear();
-  std::map<std::string, Workload> loads;
-  std::vector<SurveyPosition> positions(1);
-  for (std::size_t at = 0; at < positions.size(); ++at) {
-    const SurveyBatch batch = store_.read_workers(kind_, positions[at]);
-    if (observe) observe(positions[at], batch);
-    for (const auto& [identity, load] : batch.workers) {
-      loads[identity].add(load);
-      workers_[identity].batches.push_back(at);
-    }
-    if (batch.next) positions.push_back(*batch.next);
+std::deque<SurveyedJob> KindSurvey::exited_jobs() {
+  if (!is_large_) return {};
+  const std::vector<SurveyedJob> jobs = store_.read_exited_jobs(kind_);
+  return {jobs.begin(), jobs.end()};
+}
+
+std::deque<SurveyedJob> KindSurvey::read_batches(Progress& progress, const BatchObserver& observe) {
+  std::vector<SurveyPosition>& positions = progress.positions;
+  if (positions.empty()) {
+    for (auto& [identity, worker] : workers_) worker.batches.clear();
+    positions.emplace_back();
   }
+  for (;;) {
+    const SurveyBatch batch = store_.read_workers(kind_, positions.back());
+    if (observe) observe(positions.back(), batch);
+    for (const auto& [identity, load] : batch.workers) {
+      progress.loads[identity].add(load);
+      workers_[identity].batches.push_back(positions.size() - 1);
+    }
+    is_large_ = batch.next || positions.size() > 1;
+    if (!batch.next) return {};
+    positions.push_back(*batch.next);
+    if (std::deque<SurveyedJob> exited = exited_jobs(); !exited.empty()) return exited;
+  }
+}
+
+void KindSurvey::note_loads(const std::map<std::string, Workload>& loads, Clock::Time now) {
   for (const auto& [identity, load] : loads) {
     Tracked& worker = workers_[identity];
     // A dead worker whose jobs are leaving may have more of them to claim.
@@ -123,7 +142,6 @@ std::vector<SurveyPosition> KindSurvey::read_workers(Clock::Time now,
     const Tracked& worker = each.second;
     return worker.batches.empty() && now - worker.last_seen > idle_worker_time;
   });
-  return positions;
 }
 
 void KindSurvey::check_workers(const Check& check, Clock::Time now) {

@@ -35,7 +35,15 @@ class KindSurvey {
 
   // `observe` sees each batch before any worker is checked. Throws what the store, `check` or
   // `observe` throws.
+  //
+  // A survey of several batches returns early if a wrapper with jobs has died meanwhile, and the
+  // next call resumes it.
   Candidates run(const Check& check, Clock::Time now, const BatchObserver& observe = {});
+  bool is_interrupted() const { return interrupted_.has_value(); }
+
+  // See SurveyStore::read_exited_jobs(). Empty for a kind that one batch covers.
+  std::deque<SurveyedJob> exited_jobs();
+  bool is_large() const { return is_large_; }
 
   // For ql3.workers.
   WorkerResults results(Clock::Time now) const;
@@ -66,7 +74,14 @@ class KindSurvey {
   // Where the live jobs of one worker lie in time, and what is known of the others.
   class Mixture;
 
-  std::vector<SurveyPosition> read_workers(Clock::Time now, const BatchObserver& observe);
+  struct Progress {
+    std::vector<SurveyPosition> positions;  // the last one is that of the next batch to read
+    std::map<std::string, Workload> loads;
+  };
+
+  // Returns the jobs for which it has interrupted the reading, if any.
+  std::deque<SurveyedJob> read_batches(Progress& progress, const BatchObserver& observe);
+  void note_loads(const std::map<std::string, Workload>& loads, Clock::Time now);
   void check_workers(const Check& check, Clock::Time now);
   bool needs_listing(const Tracked& worker, Clock::Time now) const;
   Candidates list_jobs(const std::vector<SurveyPosition>& positions, const Check& check,
@@ -81,6 +96,8 @@ class KindSurvey {
   const Milliseconds recheck_;
   const Tell listener_;
   std::map<std::string, Tracked> workers_;
+  std::optional<Progress> interrupted_;
+  bool is_large_ = false;
 };
 
 }  // namespace ql3

@@ -109,6 +109,10 @@ class SurveyStore {
   virtual void record_sightings(const std::string& kind, const SightingsByName& sightings,
                                 std::span<const std::string> used_names) = 0;
 
+  // A shortcut past a long survey: the jobs of the wrappers that have been found dead since the
+  // previous call. It may miss some, which a survey then finds. Thread rule: that of the claims.
+  virtual std::vector<SurveyedJob> read_exited_jobs(const std::string& /*kind*/) { return {}; }
+
   // Precedes claim_jobs(), on its thread, with the jobs that the claims after it will name.
   virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {
   }

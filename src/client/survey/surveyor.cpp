@@ -1,6 +1,7 @@
 #include "client/survey/surveyor.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -158,7 +159,7 @@ void Surveyor::survey(std::stop_token stop) {
   const bool urgent = std::any_of(kinds_.begin(), kinds_.end(), [](const Watched& kind) {
     return !kind.candidates.urgent.empty();
   });
-  if (urgent && started - surveyed_ < survey_sync_period) return;
+  if (urgent && started - std::max(surveyed_, exits_found_) < survey_sync_period) return;
   {
     const std::lock_guard lock(mutex_);
     // Passes follow each other without a pause while there is a backlog of any kind.
@@ -171,6 +172,7 @@ void Surveyor::survey(std::stop_token stop) {
     if (kind.suspended) continue;
     try {
       survey_kind(kind, stop);
+      truncated_ |= kind.survey.is_interrupted();
     } catch (const std::exception& error) {
       // The claim that follows reports an outage, and waits for its end.
       const auto* const store = dynamic_cast<const StoreError*>(&error);
@@ -186,12 +188,13 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   kind.counted = false;
   // Before the read, so that no exit falls between the two.
   if (options_.continuous) store_.listen_for_exits();
-  kind.start_times.begin_survey();
+  if (!kind.survey.is_interrupted()) kind.start_times.begin_survey();
   kind.candidates = kind.survey.run(
       [&](std::span<const Worker> workers) {
         return check_workers(kind, workers, false, stop, options_.probe_timeout);
       },
       clock_.now(), std::bind_front(&StartTimeAudit::note_batch, &kind.start_times));
+  if (kind.survey.is_interrupted()) return;
   kind.counted = true;
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
   kind.memory.reload(survey_sync_period);
@@ -254,6 +257,36 @@ Clock::Time Surveyor::admit_notification() {
   return admitted;
 }
 
+bool Surveyor::find_exited_jobs() {
+  bool found = false;
+  for (Watched& kind : kinds_) {
+    if (kind.suspended) continue;
+    try {
+      std::deque<SurveyedJob> jobs = kind.survey.exited_jobs();
+      found |= !jobs.empty();
+      std::ranges::move(jobs, std::back_inserter(kind.candidates.urgent));
+    } catch (const StoreError&) {
+      break;  // the survey that follows reports it
+    }
+  }
+  if (found) exits_found_ = clock_.now();
+  return found;
+}
+
+// Returns true if an exit has led to jobs to claim. Otherwise it may bring `until` forward. The
+// rest after a long survey must not delay a recovery, so the shortcut stays open during it.
+bool Surveyor::await_exit(Clock::Time& until, Clock::Time earliest, const std::stop_token& stop) {
+  const bool has_shortcut =
+      std::ranges::any_of(kinds_, [](const Watched& kind) { return kind.survey.is_large(); });
+  while (store_.await_exit(until, stop)) {
+    const Clock::Time admitted = admit_notification();
+    until = std::min(until, std::max(earliest, admitted));
+    if (!has_shortcut || admitted > clock_.now()) break;
+    if (find_exited_jobs()) return true;
+  }
+  return false;
+}
+
 bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
   // A batch is short when another supervisor took some of its jobs; the next one may be free.
   if (std::exchange(claimed_, false) && has_candidates()) return !stop.stop_requested();
@@ -269,9 +302,7 @@ bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
     stop_listening_ = {};
     const std::stop_token interrupted = stop_listening_.get_token();
     lock.unlock();
-    if (store_.await_exit(until, interrupted)) {
-      until = std::min(until, std::max(earliest, admit_notification()));
-    }
+    if (await_exit(until, earliest, interrupted)) return !stop.stop_requested();
     lock.lock();
   }
   while (!stop.stop_requested()) {

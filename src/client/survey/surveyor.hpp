@@ -91,6 +91,8 @@ class Surveyor final : public ClaimStore {
                                          bool confirm, std::stop_token stop, Clock::Length timeout);
   void interrupt_wait();
   Clock::Time admit_notification();
+  bool find_exited_jobs();
+  bool await_exit(Clock::Time& until, Clock::Time earliest, const std::stop_token& stop);
 
   const SurveyOptions options_;
   SurveyStore& store_;
@@ -108,6 +110,7 @@ class Surveyor final : public ClaimStore {
   bool waited_ = true;
   bool truncated_ = false;  // the last survey may have left out jobs of dead workers
   Clock::Time surveyed_;
+  Clock::Time exits_found_;  // by the shortcut between two surveys
   Clock::Length survey_length_{};
   Clock::Time next_notified_survey_;
   // A claim that is repeated after a lost reply names the same jobs.

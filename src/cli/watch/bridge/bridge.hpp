@@ -12,6 +12,7 @@
 
 #include "cli/control/stop_script.hpp"
 #include "cli/delivery.hpp"
+#include "cli/watch/bridge/exits.hpp"
 #include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
@@ -51,6 +52,9 @@ class Bridge final : public SurveyStore, public ClaimStore {
                                  std::span<const std::string> names) override;
   void record_sightings(const std::string& kind, const SightingsByName& sightings,
                         std::span<const std::string> used_names) override;
+  std::vector<SurveyedJob> read_exited_jobs(const std::string& kind) override {
+    return exits_[kind].read_jobs(queue_, sources_.at(kind));
+  }
   void listen_for_exits() override { queue_.listen(exit_channel); }
   bool await_exit(Clock::Time until, std::stop_token stop) override {
     return queue_.await_notification(until, std::move(stop));
@@ -104,6 +108,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
   Remote queue_;
   std::optional<Remote> heartbeats_;
   std::map<std::string, ReadAhead> read_ahead_;  // by kind
+  std::map<std::string, Exits> exits_;           // by kind
   SideReads side_reads_;
   std::vector<ClaimedTarget> last_claim_;
   PgSurveyStore surveys_;

@@ -1,5 +1,7 @@
 #include "cli/watch/bridge/remote.hpp"
 
+#include <utility>
+
 #include "cli/control/script.hpp"
 #include "cli/presets/quoting.hpp"
 
@@ -21,15 +23,30 @@ constexpr const char* remote_call_start =
     "DO $$ BEGIN IF current_setting('transaction_read_only') = 'on' THEN"
     " RAISE read_only_sql_transaction; END IF; END $$;";
 
+bool is_refused_connection(const StoreError& error) {
+  constexpr std::string_view too_many_connections = "53300";
+  const bool is_full = error.code() == StoreCode::exhausted &&
+                       (error.sqlstate().empty() || error.sqlstate() == too_many_connections);
+  return is_full || error.code() == StoreCode::unreachable ||
+         (error.code() == StoreCode::shutting_down && error.sqlstate().empty());
+}
+
 }  // namespace
 
 // An error of a statement keeps the session: after a password has changed, no new one can be had.
 Result Remote::call(const SourceName& source, const std::string& statements) {
   const std::lock_guard lock(mutex_);
+  if (refusal_ && BootClock::now() < next_attempt_) throw StoreError(*refusal_);
+  if (!std::exchange(refusal_, std::nullopt)) backoff_ = {};
   try {
     return connection_.query_script(remote_call_start + set_local_role(source.owner) + statements,
                                     remote_call_limit);
   } catch (const StoreError& error) {
+    // Otherwise each of up to 256 kinds would try for itself, while the server is full or starting.
+    if (is_refused_connection(error)) {
+      refusal_ = error;
+      next_attempt_ = BootClock::now() + backoff_.next();
+    }
     if (error.code() == StoreCode::lost_reply && error.sqlstate().empty()) {
       throw StoreError(StoreCode::lost_reply, "the queue's database did not respond");
     }
@@ -41,6 +58,7 @@ Result Remote::call(const SourceName& source, const std::string& statements) {
 
 void Remote::listen(const std::string& channel) {
   const std::lock_guard lock(mutex_);
+  if (refusal_) return;
   try {
     connection_.listen(channel, remote_call_limit);
   } catch (const StoreError&) {

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "cli/control/registration.hpp"
+#include "client/base/retry.hpp"
 #include "client/connection.hpp"
 #include "client/store_error.hpp"
 
@@ -29,6 +31,10 @@ class Remote {
  private:
   std::mutex mutex_;
   Connection connection_;
+  // After a failed connection, calls repeat its error until it is time for the next attempt.
+  std::optional<StoreError> refusal_;
+  Clock::Time next_attempt_;
+  Backoff backoff_;
 };
 
 std::string array_literal(std::span<const std::string> elements);

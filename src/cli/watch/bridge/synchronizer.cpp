@@ -88,10 +88,24 @@ void Synchronizer::start(std::function<void()> maintain) {
   pthread_sigmask(SIG_SETMASK, &previous, nullptr);
 }
 
+// One statement for all kinds. If it fails, each kind repeats and reports that.
+bool Synchronizer::may_have_requests() noexcept {
+  try {
+    return control("SELECT FROM ql3_watch.requests WHERE NOT served LIMIT 1", {}).rows() > 0;
+  } catch (const std::exception&) {
+    return true;
+  }
+}
+
 void Synchronizer::step() noexcept {
+  const bool is_requested = kinds_.size() == 1 || may_have_requests();
   for (Tracked& kind : kinds_) {
     try {
-      synchronize_if_due(kind);
+      if (is_requested || BootClock::now() >= kind.due) {
+        synchronize_if_due(kind);
+      } else if (kind.failure.empty()) {
+        kind.sharing.exchange_if_due();
+      }
     } catch (const std::exception& error) {
       report_failure(kind, failure_reason(error));
     }

@@ -46,6 +46,7 @@ class Synchronizer {
   };
 
   Result control(const char* statement, const std::vector<Parameter>& parameters);
+  bool may_have_requests() noexcept;
   void step() noexcept;
   void synchronize_if_due(Tracked& kind);
   void repeat_holds(const Source& source, const std::string& holds);
