@@ -15,5 +15,5 @@
 -- Section: notes
 -- Worker identity: ql3 run --presume-dead 60s -- php artisan queue:work --tries=3
 -- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
--- Timeout: Laravel still restarts a live job after retry_after (90 s). Raise it above your longest
--- job.
+-- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
+-- --presume-dead, raise it above your longest job.

@@ -24,7 +24,7 @@
 -- Or start each node with "ql3 run --presume-dead 60s -- COMMAND", and pass its tag to the repo:
 --   parameters: [application_name: System.get_env("PGAPPNAME", "")]
 -- Timeout: the Lifeline plugin, if enabled, still restarts a live job after rescue_after (1 hour).
--- Raise it above your longest job.
+-- Once every node has --presume-dead, raise it above your longest job.
 -- Limitation: SQL cannot call a worker's backoff/1. A job is requeued immediately after its first
 -- death, and with Oban's default backoff after that. Only Oban.Notifiers.Postgres receives the
 -- wake-up notification.

@@ -26,7 +26,8 @@
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
 -- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after
--- heartbeatSeconds without a heartbeat. Raise them above your longest job.
+-- heartbeatSeconds without a heartbeat. Once every worker has --presume-dead, raise them above your
+-- longest job.
 -- Limitation: a job belongs to the process that fetched it. If that process hands the job to
 -- another one and exits, the job is requeued.
 

@@ -19,6 +19,6 @@
 -- Worker identity: ql3 run --presume-dead 60s --tag-url DATABASE_URL -- pgq run app:main
 -- asyncpg takes the tag only from its URL, so name the variable that holds it.
 -- Timeout: pgqueuer still restarts a live job whose heartbeat stalls for heartbeat_timeout (30 s).
--- Raise it if a job can block the event loop.
+-- Once every worker has --presume-dead, raise it if a job can block the event loop.
 -- Limitation: a death does not count toward max_attempts. When ql3 fails a job, it is held as with
 -- on_failure="hold". Schedules are not covered.

@@ -22,8 +22,8 @@
 --   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
 -- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
 -- such process, and requeue a live job. Use that form for nothing else.
--- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Raise it and
--- JobTimeout above your longest job.
+-- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Once every worker
+-- has --presume-dead, raise it and JobTimeout above your longest job.
 -- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
 -- after its first death, and with River's default backoff after that.
 

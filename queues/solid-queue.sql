@@ -22,9 +22,9 @@
 
 -- Section: notes
 -- Worker identity: Solid Queue records the host and PID itself. To recover the jobs of a container
--- or host that never returns, start it with "ql3 run -- bin/jobs".
+-- or host that never returns, start it with "ql3 run --presume-dead 60s -- bin/jobs".
 -- Timeout: Solid Queue still fails a live job whose process sends no heartbeat for
--- process_alive_threshold (5 minutes). Raise it if workers can stall that long.
+-- process_alive_threshold (5 minutes). Under --presume-dead, raise it if workers can stall that long.
 -- Limitation: if only a forked worker dies, Solid Queue's supervisor may fail its jobs with
 -- ProcessExitError before ql3 sees them. Those jobs stay failed.
 -- Limitation: SQL cannot read retry_on or a job's concurrency limit. Use --max-deaths. A delayed or

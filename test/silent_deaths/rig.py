@@ -179,8 +179,8 @@ class Rig:
             try:
                 self.session = self.session or Session(dsn_of(self.server, database=self.name))
                 return [self.session.value(statement, *values)]
-            except psycopg2.Error:
-                if self.session and not self.session.connection.closed:
+            except psycopg2.Error as error:
+                if error.pgcode and not error.pgcode.startswith("57"):
                     raise
                 self.session = None
                 return None

@@ -3,17 +3,14 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <iterator>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/log.hpp"
 #include "cli/run/descendants.hpp"
-#include "cli/run/exit_record.hpp"
 #include "cli/run/server_response.hpp"
 #include "cli/run/system.hpp"
 #include "client/base/retry.hpp"
@@ -22,9 +19,8 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
-// A transaction keeps its locks until it ends, and these come from a table that the whole server
-// shares. A group takes some 400 of its 6,400 entries, and 64 while it waits for a standby.
-constexpr std::size_t group_size_max = 64;
+// A commit keeps its locks while it waits for a standby. This many tables take a connection's usual
+// share of the server's lock table.
 constexpr std::size_t durable_group_size_max = 16;
 
 }  // namespace
@@ -34,7 +30,7 @@ void Renewer::run(const std::stop_token& stop) {
   std::condition_variable_any wake;
   while (!stop.stop_requested() && !lease_.is_lost()) {
     const Clock::Time began = BootClock::now();
-    previous_warnings_ = std::exchange(warnings_, {});
+    warnings_.begin_round();
     failure_.reset();
     check_ability_to_freeze();
     renew_all();
@@ -48,9 +44,7 @@ void Renewer::run(const std::stop_token& stop) {
       refused_since_.reset();
       lease_.finish_attempt({});
       const bool kept_session = tag_check_.keeps_session();
-      take_stops();
-      witness();
-      follow_up();
+      duties_.run(is_pooled_);
       next = tag_check_.keeps_session() == kept_session ? next_round(began) : began;
     }
     std::unique_lock lock(mutex);
@@ -64,7 +58,7 @@ Clock::Time Renewer::next_round(Clock::Time began) const {
                            began < launch_.self.started + std::chrono::seconds(10);
   const Clock::Time usual =
       began + (is_starting ? std::chrono::seconds(1) : launch_.renewal_interval());
-  return std::min(usual, witness_at_.value_or(usual));
+  return std::min(usual, duties_.witness_at().value_or(usual));
 }
 
 // A fleet that retries in step keeps a starved server from accepting any of it.
@@ -72,7 +66,7 @@ Clock::Length Renewer::retry_pause() {
   Clock::Length longest = launch_.renewal_interval();
   // The 7 s after a close need the short pause, but only apply to a direct connection.
   if (launch_.presume_after && !is_unproxied_ && registered()) {
-    longest = std::min<Clock::Length>(*launch_.presume_after / 6, std::chrono::seconds(10));
+    longest = std::min<Clock::Length>(*launch_.presume_after / 6, std::chrono::seconds(4));
   }
   const Clock::Length pause = Milliseconds(125) * (1 << std::min(failed_rounds_++, 10));
   return jittered(std::min(pause, longest * 5 / 6));
@@ -89,7 +83,7 @@ void Renewer::check_ability_to_freeze() {
 }
 
 void Renewer::report_failure(const StoreError& error, Clock::Time began) {
-  warn(fmt::format(
+  warnings_.warn(fmt::format(
       "{}: {}",
       registered() ? "cannot renew the lease" : "the worker is unprotected until it is registered",
       missed_standby_ ? "the synchronous standby is not responding" : error.what()));
@@ -121,8 +115,9 @@ void Renewer::renew_all() {
   } catch (const StoreError& error) {
     return fail({}, error);
   }
-  in_groups([](const Registration&) { return true; }, [this](TableGroup group) { renew(group); },
-            fail);
+  in_groups(
+      tables_, [](const Registration&) { return true; }, [this](TableGroup group) { renew(group); },
+      fail);
 }
 
 void Renewer::list_tables() {
@@ -131,13 +126,13 @@ void Renewer::list_tables() {
   if (launch_.presume_after) is_unproxied_ = registry_.is_unproxied();
   forget_dropped(existing);
   if (existing.empty()) {
-    warn(
+    warnings_.warn(
         "the worker is unprotected: no table of incarnations was found; "
         "\"ql3 watch\" or \"ql3 attach\" creates one");
   }
   for (const IncarnationTable& table : existing) {
     if (!table.trusted) {
-      warn(
+      warnings_.warn(
           fmt::format("jobs that rely on {} are unprotected: it belongs to an unrelated role; "
                       "pass --schema to trust it",
                       table.name));
@@ -148,18 +143,18 @@ void Renewer::list_tables() {
       tables_.at(table.name).table = table;
     } catch (const StoreError& error) {
       if (is_connection_failure(error)) throw;
-      warn(fmt::format("jobs that rely on {} are unprotected: cannot register: {}", table.name,
-                       error.server().message));
+      warnings_.warn(fmt::format("jobs that rely on {} are unprotected: cannot register: {}",
+                                 table.name, error.server().message));
     }
     if (launch_.presume_after && !table.can_presume) {
-      warn(fmt::format(
+      warnings_.warn(fmt::format(
           "only exits are recorded in {}, as with --no-freeze: --presume-dead needs a preset or "
           "--table of release 1.3.0; run \"ql3 watch --yes\" or \"ql3 attach\" to upgrade one",
           table.name));
     }
   }
   // A grant or a new membership can end a warning without a change to any table.
-  list_at_ = BootClock::now() + (warnings_.empty() ? std::chrono::minutes(1) : Clock::Length());
+  list_at_ = BootClock::now() + (warnings_.has_any() ? Clock::Length() : std::chrono::minutes(1));
 }
 
 void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
@@ -192,62 +187,23 @@ void Renewer::enroll(const IncarnationTable& table) {
       .prune_at = table.is_crowded ? now : now + jittered(std::chrono::minutes(30)),
       .breaks = registry_.breaks()};
   publish();
-  log::write(previous_warnings_.empty() ? log::Rank::debug : log::Rank::info,
+  log::write(warnings_.had_any() ? log::Rank::info : log::Rank::debug,
              fmt::format("registered as {} in {}", launch_.self.tag, table.name));
   if (route == Route::renamed) {
-    warn(
+    warnings_.warn(
         "connected through a pooler that replaces application_name: a worker that also uses it "
         "is unprotected; give the worker a direct connection");
   } else if (route == Route::pooled && !launch_.trust_pooler) {
-    warn(
+    warnings_.warn(
         "connected through a pooler: jobs are protected only with application_name_add_host = 1 "
         "in PgBouncer, or with --trust-pooler");
   }
   is_pooled_ = route != Route::direct;
   if (is_pooled_ && will_freeze_) {
-    warn(
+    warnings_.warn(
         "the lease is renewed through a pooler, so a full pool or a long failover freezes and "
         "then ends the worker; give ql3 run a direct connection with --dsn or QL3_DSN while the "
         "worker stays pooled, or pass --presume-dead");
-  }
-}
-
-// One statement serves many tables. If it fails, each is tried alone, so that a locked or damaged
-// table does not hold up the others.
-void Renewer::in_groups(const TableFilter& is_wanted, const std::function<void(TableGroup)>& work,
-                        const TableFailure& fail) {
-  std::vector<IncarnationTable> together;
-  std::vector<IncarnationTable> alone;
-  for (const auto& [name, registration] : tables_) {
-    if (!is_wanted(registration)) continue;
-    (registration.is_troubled ? alone : together).push_back(registration.table);
-  }
-  // Returns whether the connection is still usable.
-  const auto attempt = [&](TableGroup group, bool may_split) {
-    try {
-      work(group);
-      if (group.size() == 1) tables_.at(group.front().name).is_troubled = false;
-    } catch (const StoreError& error) {
-      if (is_connection_failure(error)) {
-        fail(group.front().name, error);
-        return false;
-      }
-      if (may_split) {
-        alone.insert(alone.end(), group.begin(), group.end());
-      } else {
-        tables_.at(group.front().name).is_troubled = true;
-        fail(group.front().name, error);
-      }
-    }
-    return true;
-  };
-  for (TableGroup rest = together; !rest.empty();) {
-    const TableGroup group = rest.first(std::min(rest.size(), group_size_max));
-    if (!attempt(group, group.size() > 1)) return;
-    rest = rest.subspan(group.size());
-  }
-  for (const IncarnationTable& table : alone) {
-    if (!attempt({&table, 1}, false)) return;
   }
 }
 
@@ -294,79 +250,8 @@ void Renewer::apply(Registration& registration, const Renewal& renewal, Clock::T
   } else if (registration.can_expire && BootClock::now() >= registration.lease_end) {
     lease_.lose(fmt::format("its lease has lapsed, and its row in {} is missing", table));
   } else {
-    warn(fmt::format("the row in {} is missing; registering again", table));
+    warnings_.warn(fmt::format("the row in {} is missing; registering again", table));
     registry_.enroll(table, launch_.self);
-  }
-}
-
-// The other queues learn of a stop before the worker does, so that they spare its jobs too.
-void Renewer::take_stops() {
-  std::vector<Lease::Stop> stops;
-  const auto ask_all = [&] {
-    in_groups([](const Registration& each) { return each.table.has_stops; },
-              [&](TableGroup group) {
-                std::ranges::move(registry_.take_stops(group, is_stopping_),
-                                  std::back_inserter(stops));
-              },
-              [this](const std::string& table, const StoreError& error) {
-                warn(fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
-              });
-  };
-  ask_all();
-  if (!stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1) ask_all();
-  for (Lease::Stop& stop : stops) lease_.request_stop(std::move(stop));
-}
-
-void Renewer::witness() {
-  const bool is_due = witness_at_ && BootClock::now() >= *witness_at_;
-  witness_at_.reset();
-  in_groups(
-      [&](const Registration& each) {
-        return each.table.can_presume && (each.is_witness || is_due);
-      },
-      [this](TableGroup group) {
-        const std::optional<Milliseconds> wait = registry_.witness(group);
-        if (!wait || *wait >= launch_.renewal_interval()) return;
-        witness_at_ =
-            earliest_time(witness_at_, BootClock::now() + std::max(*wait, Milliseconds(250)));
-      },
-      [this](const std::string& table, const StoreError& error) {
-        warn(fmt::format("cannot check on the other workers in {}: {}", table, error.what()));
-      });
-}
-
-// These are separate statements, so that their errors cannot undo a renewal.
-void Renewer::follow_up() {
-  std::vector<IncarnationTable> registered_in;
-  try {
-    record_predecessors(launch_, registry_);
-    for (auto& [name, registration] : tables_) {
-      clean_up(registration);
-      registered_in.push_back(registration.table);
-    }
-    if (lease_.is_tagged_session_awaited()) {
-      lease_.report_tagged_session(registry_.sessions().tagged);
-    }
-    tag_check_.run(registered_in, is_pooled_);
-  } catch (const StoreError& error) {
-    warn(fmt::format("cannot check the worker's sessions: {}", error.what()));
-  }
-}
-
-void Renewer::clean_up(Registration& registration) {
-  const std::string& table = registration.table.name;
-  try {
-    if (std::exchange(registration.release_due, false) && !registry_.release(table).empty()) {
-      // Terminated sessions need a moment to exit.
-      std::this_thread::sleep_for(Milliseconds(50));
-      registry_.release(table);
-    }
-    if (BootClock::now() >= registration.prune_at) {
-      registration.prune_at = BootClock::now() + jittered(std::chrono::hours(1));
-      registry_.prune(table);
-    }
-  } catch (const StoreError& error) {
-    warn(fmt::format("cannot release or prune incarnations in {}: {}", table, error.what()));
   }
 }
 
@@ -379,12 +264,5 @@ std::optional<Clock::Time> Renewer::lease_end() const {
 }
 
 void Renewer::publish() { lease_.set_end(lease_end()); }
-
-// Logs a condition once for as long as it lasts.
-void Renewer::warn(const std::string& message) {
-  if (warnings_.insert(message).second && !previous_warnings_.contains(message)) {
-    log::warn("{}", message);
-  }
-}
 
 }  // namespace ql3::cli::wrapper

@@ -1,0 +1,104 @@
+#include "cli/run/duties.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "cli/run/exit_record.hpp"
+#include "cli/run/server_response.hpp"
+#include "cli/run/system.hpp"
+#include "client/base/retry.hpp"
+
+namespace ql3::cli::wrapper {
+
+void Duties::run(bool is_pooled) {
+  const bool is_witness_due = witness_at_ && BootClock::now() >= *witness_at_;
+  witness_at_.reset();
+  // After a timeout, the next renewal must not wait for further ones.
+  const int breaks = registry_.breaks();
+  take_stops();
+  if (registry_.breaks() == breaks) witness(is_witness_due);
+  if (registry_.breaks() == breaks) follow_up(is_pooled);
+}
+
+// The other queues learn of a stop before the worker does, so that they spare its jobs too.
+void Duties::take_stops() {
+  std::vector<Lease::Stop> stops;
+  const auto ask_all = [&] {
+    in_groups(
+        tables_, [](const Registration& each) { return each.table.has_stops; },
+        [&](TableGroup group) {
+          std::ranges::move(registry_.take_stops(group, is_stopping_), std::back_inserter(stops));
+        },
+        [this](const std::string& table, const StoreError& error) {
+          warnings_.warn(
+              fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
+        });
+  };
+  ask_all();
+  if (!stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1) ask_all();
+  for (Lease::Stop& stop : stops) lease_.request_stop(std::move(stop));
+}
+
+void Duties::witness(bool is_due) {
+  in_groups(
+      tables_,
+      [&](const Registration& each) {
+        return each.table.can_presume && (each.is_witness || is_due);
+      },
+      [this](TableGroup group) {
+        const std::optional<Milliseconds> wait = registry_.witness(group);
+        if (!wait || *wait >= launch_.renewal_interval()) return;
+        witness_at_ =
+            earliest_time(witness_at_, BootClock::now() + std::max(*wait, Milliseconds(250)));
+      },
+      [this](const std::string& table, const StoreError& error) {
+        warnings_.warn(
+            fmt::format("cannot check on the other workers in {}: {}", table, error.what()));
+      });
+}
+
+void Duties::follow_up(bool is_pooled) {
+  std::vector<IncarnationTable> registered_in;
+  try {
+    record_predecessors(launch_, registry_);
+    for (auto& [name, registration] : tables_) {
+      if (!clean_up(registration)) return;
+      registered_in.push_back(registration.table);
+    }
+    if (lease_.is_tagged_session_awaited()) {
+      lease_.report_tagged_session(registry_.sessions().tagged);
+    }
+    tag_check_.run(registered_in, is_pooled);
+  } catch (const StoreError& error) {
+    warnings_.warn(fmt::format("cannot check the worker's sessions: {}", error.what()));
+  }
+}
+
+// Returns whether the connection is still usable.
+bool Duties::clean_up(Registration& registration) {
+  const std::string& table = registration.table.name;
+  try {
+    if (std::exchange(registration.release_due, false) && !registry_.release(table).empty()) {
+      // Terminated sessions need a moment to exit.
+      std::this_thread::sleep_for(Milliseconds(50));
+      registry_.release(table);
+    }
+    if (BootClock::now() >= registration.prune_at) {
+      registration.prune_at = BootClock::now() + jittered(std::chrono::hours(1));
+      registry_.prune(table);
+    }
+  } catch (const StoreError& error) {
+    warnings_.warn(
+        fmt::format("cannot release or prune incarnations in {}: {}", table, error.what()));
+    return !is_connection_failure(error);
+  }
+  return true;
+}
+
+}  // namespace ql3::cli::wrapper
