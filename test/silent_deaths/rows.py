@@ -382,7 +382,7 @@ def clock_steps(rig):
         server = new_server()
     victim = rig.open(server).cast("sleeps")
     rig.event()
-    for step in ("+2h", "-2h"):
+    for step in ("+4h", "+2h"):
         rig.settle(rig.peers[0], "renewed_at > steady_since + interval '3 s'")
         victim.pause()
         set_clock(step)
