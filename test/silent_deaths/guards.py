@@ -25,7 +25,7 @@ ANY_ROUTE = ("incarnation_attend", "CASE WHEN direct AND", "CASE WHEN")
 GUARDS = {
     "activity": ("password_rotated", True, without(in_rules("late.heard_at, late.active_at,", "late.heard_at,"))),
     "tagged_session": ("password_rotated", True, without(in_rules("AND late.active_at IS NULL", ""))),
-    "login_sees_its_sessions": ("password_rotated_with_set_role", True, without(("incarnation_witness", "'role', 'none'", "'role', callers_role"))),
+    "login_sees_its_sessions": ("host_lost_with_set_role", True, without(("incarnation_witness", "'role', 'none'", "'role', callers_role"))),
     "steady_witness": ("outage_30s", True, without(in_rules("heard, me.steady_since)", "heard)"), NO_RETURNS)),
     "same_server": ("slow_return_after_restart_20s", False, without(in_rules("AND late.server_started = me.server_started", ""))),
     # The witness's own return would also rule out "closed".

@@ -95,6 +95,14 @@ def container_killed_with_set_role(rig):
 
 
 @row()
+def host_lost_with_set_role(rig):
+    log_in_through_set_role(rig.open())
+    rig.cast("locks").pause()
+    rig.event()
+    rig.expect_rerun("silent")
+
+
+@row()
 def host_lost(rig):
     rig.open().cast().pause()
     rig.event()
