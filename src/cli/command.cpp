@@ -22,7 +22,7 @@ namespace ql3::cli {
 namespace {
 
 // In the order of Group.
-constexpr const char* headings[] = {"Subcommands", "Jobs", "Dispatches", "Maintenance"};
+constexpr const char* headings[] = {"Subcommands", "Jobs", "Setup", "Dispatches", "Maintenance"};
 
 // Each file's constant enters itself, in no particular order.
 std::vector<const Command*>& commands() {

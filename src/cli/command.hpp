@@ -23,7 +23,7 @@ namespace ql3::cli {
 using Run = std::function<int()>;
 
 // Where --help lists a command.
-enum class Group { first_day, targets, dispatches, records };
+enum class Group { first_day, targets, setup, dispatches, records };
 
 // What DATABASE_URL means to a command when neither --dsn nor QL3_DSN is given.
 enum class DatabaseUrl {

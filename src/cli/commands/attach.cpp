@@ -231,12 +231,12 @@ Run declare_attach(CLI::App& app) {
   };
 }
 
-const Command attach_command(Group::first_day, "attach",
+const Command attach_command(Group::setup, "attach",
                              "attach a job queue, view or table for recovery",
                              {DatabaseUrl::fallback_for_jobs, UnderWatch::direct}, declare_attach);
 
 const Command detach_command(
-    Group::first_day, "detach", "stop recovering a kind, and remove its preset's objects",
+    Group::setup, "detach", "stop recovering a kind, and remove its preset's objects",
     {DatabaseUrl::fallback_for_jobs, UnderWatch::unregister}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();

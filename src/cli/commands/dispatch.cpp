@@ -218,7 +218,7 @@ int dispatch(DispatchCommand& options) {
 }
 
 const Command dispatch_command(
-    Group::first_day, "dispatch",
+    Group::dispatches, "dispatch",
     "run a program at most once for an item of a request: … -- PROGRAM ARGUMENTS",
     named_database_only, [](CLI::App& app) -> Run {
       const auto into = std::make_shared<DispatchCommand>();
@@ -250,6 +250,7 @@ const Command dispatch_command(
                      "exit status that means a definite failure, or any; repeatable. Other nonzero "
                      "statuses leave the outcome unknown")
           ->check(CLI::Range(1, 255) | CLI::IsMember({any_status}))
+          ->option_text("N|any ...")
           ->allow_extra_args(false);
       app.add_flag("--done-ok", into->done_ok,
                    "exit with status 0 instead of 12 if the item succeeded before");

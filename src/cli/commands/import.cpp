@@ -65,7 +65,7 @@ const Command import_command(
     Group::records, "import", "import the recovery state of jobs from another system",
     named_database_only, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ImportOptions>();
-      app.add_option("KIND", options->kind, "Kind of the jobs.")->required();
+      app.add_option("KIND", options->kind, "kind of job")->required();
       app.add_option("FILE", options->file,
                      "Lines of ID, state and failure count, separated by tabs; - is stdin.")
           ->capture_default_str();

@@ -119,7 +119,7 @@ int ready(const ReadyOptions& options) {
   return is_ready ? done : not_ready;
 }
 
-const Command ready_command(Group::first_day, "ready",
+const Command ready_command(Group::setup, "ready",
                             "check the installation and the server's settings",
                             {DatabaseUrl::fallback, UnderWatch::read}, [](CLI::App& app) -> Run {
                               const auto options = std::make_shared<ReadyOptions>();

@@ -306,7 +306,7 @@ void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
 namespace {
 
 const Command supervise_command(
-    Group::first_day, "supervise", "check workers and requeue the jobs of dead ones",
+    Group::setup, "supervise", "check workers and requeue the jobs of dead ones",
     {DatabaseUrl::fallback_for_jobs, UnderWatch::direct}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<SuperviseOptions>();
       app.add_option("--dsn", options->dsns,
