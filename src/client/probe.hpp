@@ -98,10 +98,10 @@ class QL3_API Probe {
   virtual bool judge_page(std::span<const Target> page, const PageCall& call);
 };
 
-// The probes of one supervisor: at most one for a kind, at most 32. Constant while a pass runs.
+// The probes of one supervisor: at most one for a kind. Constant while a pass runs.
 class QL3_API ProbeRegistry {
  public:
-  static constexpr std::size_t size_max = 32;
+  static constexpr std::size_t size_max = 257;  // every source, and dispatch
   static constexpr Milliseconds timeout_default = std::chrono::seconds(5);
   static constexpr Milliseconds timeout_max = std::chrono::seconds(30);
 
@@ -111,7 +111,7 @@ class QL3_API ProbeRegistry {
   };
 
   // std::invalid_argument for a kind that is malformed or taken, a timeout that is not
-  // positive or above 30 s, and beyond 32 kinds.
+  // positive or above 30 s, and beyond size_max kinds.
   void add(const std::string& kind, std::shared_ptr<Probe> probe,
            Milliseconds timeout = timeout_default);
 

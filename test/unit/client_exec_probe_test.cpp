@@ -215,8 +215,8 @@ TEST(ProbeRegistry, RefusesWhatItCannotServe) {
   EXPECT_THROW(probes.add("long", probe, Milliseconds(30'001)), std::invalid_argument);
   probes.add("most", probe, Milliseconds(30'000));
   probes.add("dispatch", probe);
-  for (int i = 3; i < 32; ++i) probes.add("kind_" + std::to_string(i), probe);
-  EXPECT_EQ(probes.kinds().size(), 32U);
+  for (int i = 3; i < 257; ++i) probes.add("kind_" + std::to_string(i), probe);
+  EXPECT_EQ(probes.kinds().size(), 257U);
   EXPECT_THROW(probes.add("one_more", probe), std::invalid_argument);
 }
 

@@ -50,7 +50,7 @@ void ProbeRegistry::add(const std::string& kind, std::shared_ptr<Probe> probe,
                     kind, to_text(timeout), to_text(timeout_max)));
   }
   if (entries_.size() >= size_max)
-    throw std::invalid_argument("at most 32 probes can be registered");
+    throw std::invalid_argument(fmt::format("at most {} probes can be registered", size_max));
   if (!entries_.emplace(kind, Entry{std::move(probe), timeout}).second) {
     throw std::invalid_argument(fmt::format("kind {} already has a probe", kind));
   }
