@@ -2,8 +2,13 @@
 -- Define: is_waiting
 (@waiting@)
 
+-- A timestamp column is in the time zone of the application, as in the transition.
 -- Define: due_at
-(@due@)::timestamptz
+CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype
+     THEN (@due@)::timestamp AT TIME ZONE (
+            SELECT coalesce((SELECT time_zone FROM @home@.@records@ WHERE time_zone IS NOT NULL LIMIT 1),
+                            @home@.@prefix@_login_time_zone(), current_setting('TimeZone')))
+     ELSE (@due@)::timestamptz END
 
 -- The queue's own worker, start time and last heartbeat.
 -- Define: own_columns

@@ -22,7 +22,8 @@ constexpr std::int64_t watcher_silence_max = 13;
 // One or two changes may be an operator's.
 constexpr std::int64_t unmatched_changes_min = 3;
 
-// The statistics restart after a crash, and so does the unlogged table.
+// The statistics restart after a crash, and so does the unlogged table. While every row matches
+// --waiting, the changes have only rescheduled jobs.
 constexpr const char* unmatched_changes_query = R"(
 SELECT (SELECT sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid))
           FROM (SELECT '@table@'::regclass
@@ -32,7 +33,9 @@ SELECT (SELECT sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_delete
 HAVING coalesce(pg_sequence_last_value(
          pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass), -2) + 1
        < coalesce(date_part('epoch', max(noted_at)), 0)
-   AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths))";
+   AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths)
+   AND (pg_stat_get_tuples_deleted('@table@'::regclass) > 0
+        OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
 
 class Examination {
  public:
@@ -146,6 +149,8 @@ class Examination {
 
   void examine_running_option(const presets::Queue& queue) {
     if (!queue.settings.table || !reader_.has_table(queue, "takers")) return;
+    const auto& library = queue.preset.declared;
+    if (library && library->running == queue.settings.table->options.running) return;
     for (const nlohmann::json& row : reader_.rows(queue, unmatched_changes_query)) {
       const std::int64_t changes = inspect::number_of(row, "changes").value_or(0);
       if (changes < unmatched_changes_min) continue;

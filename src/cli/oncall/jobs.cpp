@@ -124,8 +124,10 @@ std::string summary_of(const Job& job) {
 std::string summary_of_unlisted(Connection& connection, const std::string& kind,
                                 const std::string& id) {
   const std::string start = fmt::format("Job {} is not listed by its source", id);
-  if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;
-  if (!can_read_history(connection)) return start + ", so there is nothing to recover.";
+  const std::string hint = id_hint(id);
+  if (!can_read_history(connection)) {
+    return start + (hint.empty() ? ", so there is nothing to recover." : ". " + hint);
+  }
   const std::vector<Row> last =
       fetch(connection,
             "SELECT coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
@@ -134,6 +136,7 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
                 "'concluded' LIMIT 1",
             {kind, id});
   if (last.empty()) {
+    if (!hint.empty()) return start + ". " + hint;
     return start +
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";

@@ -75,6 +75,8 @@ def draining_backlog(site):
     supervise(site)
     worker = site.hold("worker", "first")
     site.finish("first")
+    if site.kind == "solid_queue":  # the library does this by default, and the copy of its tables lacks the column
+        site.db.rows("ALTER TABLE solid_queue_jobs ADD finished_at timestamp; UPDATE solid_queue_jobs SET finished_at = timezone('UTC', now())")
     worker.kill()
     site.add("next")
     make_due(site, "-24.5 hours")

@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import signal
+from pathlib import Path
 
 import tap
 from watched import Watched, until
@@ -12,6 +13,10 @@ from wrapped import PROGRAM, Logged
 JOBS = "CREATE TABLE jobs (id bigint PRIMARY KEY, status text NOT NULL DEFAULT 'queued', run_at timestamptz DEFAULT now())"
 TABLE = ("--table", "jobs", "--running", "status = 'running'", "--requeue", "status = 'queued'")
 job_ids = itertools.count(1000)
+
+
+def psql_of(wrapper):
+    return next(pid for pid in wrapper.tree() if Path(f"/proc/{pid}/comm").read_text() == "psql\n")
 
 
 class Examined(Watched):
@@ -44,7 +49,7 @@ class Examined(Watched):
 
     def crash(self, worker):
         """Kills a wrapped worker, and waits until its job is requeued."""
-        os.kill(worker.tree()[-1], signal.SIGKILL)
+        os.kill(psql_of(worker), signal.SIGKILL)
         until(lambda: self.db.value("SELECT status <> 'running' FROM jobs WHERE id = %s", worker.job), "the requeue")
 
     def findings(self, *words):
