@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <optional>
 #include <thread>
 #include <tuple>
 
@@ -45,7 +46,6 @@ void stop_like_worker(int signal) {
 // Returns the keeper's wait status.
 int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals,
                             const NotifyRelay& notifications) {
-  const GroupSentinel sentinel(pipe);
   for (;;) {
     siginfo_t info{};
     const int signal = sigwaitinfo(&signals, &info);
@@ -108,11 +108,13 @@ bool take_own_stop_signal() {
 
 // The read end of `signals` stays open here too, so that writing never raises SIGPIPE.
 pid_t fork_keeper(const Launch& launch, const Inherited& inherited, const StateFile& state,
-                  Pipe& signals, Pipe& failure) {
+                  Pipe& signals, Pipe& failure, std::optional<GroupSentinel>& sentinel) {
   checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
   signals = Pipe::make();
   failure = Pipe::make();
   checked(fcntl(signals.write_end.number(), F_SETFL, O_NONBLOCK), "fcntl(O_NONBLOCK)");
+  // It comes first, so that the worker stays the last process of the tree.
+  sentinel.emplace(signals.write_end.number());
   const pid_t keeper = checked(fork(), "fork");
   if (keeper == 0) {
     unsetenv("PGAPPNAME");
@@ -136,15 +138,18 @@ int run_outer(const Launch& launch) {
   const StateFile state(launch);
   Pipe relay;
   Pipe failure;
+  std::optional<GroupSentinel> sentinel;
   pid_t keeper = 0;
   try {
-    keeper = fork_keeper(launch, inherited, state, relay, failure);
+    keeper = fork_keeper(launch, inherited, state, relay, failure, sentinel);
   } catch (const std::system_error& error) {
+    sentinel.reset();
     start_without_keeper(launch, inherited, state, error.what());
   }
 
   const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all,
                                              inherited.unit.notifications());
+  sentinel.reset();
   if (WIFEXITED(status)) {
     take_back_terminal();
     inherited.unit.exit_outer(WEXITSTATUS(status));
