@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: bfa1333bb366ee7a
+-- Scripts: 6922cfe6a64b46d2
 
 CREATE SCHEMA ql3;
 
