@@ -12,6 +12,7 @@
 #include "cli/oncall/job_details.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -61,6 +62,11 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
   if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);
   if (const std::string own = own_record_text(*job); !own.empty())
     briefing.evidence.emplace_back("queue", own);
+  // After a presumption, the earlier attempt may still be running.
+  if (const auto last = oncall::last_recovery(connection, job->kind, job->id);
+      last && !presumption_rule(*last).empty()) {
+    briefing.evidence.emplace_back("requeued", *last);
+  }
   if (job->state != "alive" && !job->advice.empty())
     briefing.evidence.emplace_back("note", job->advice);
   if (loop && job->state != "parked") {

@@ -121,13 +121,9 @@ std::string summary_of(const Job& job) {
       age_text(job));
 }
 
-std::string summary_of_unlisted(Connection& connection, const std::string& kind,
-                                const std::string& id) {
-  const std::string start = fmt::format("Job {} is not listed by its source", id);
-  const std::string hint = id_hint(id);
-  if (!can_read_history(connection)) {
-    return start + (hint.empty() ? ", so there is nothing to recover." : ". " + hint);
-  }
+std::optional<std::string> last_recovery(Connection& connection, const std::string& kind,
+                                         const std::string& id) {
+  if (!can_read_history(connection)) return std::nullopt;
   const std::vector<Row> last =
       fetch(connection,
             "SELECT coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
@@ -135,7 +131,19 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
                 " FROM ql3.history WHERE kind = $1::text AND id = $2::text AND result = "
                 "'concluded' LIMIT 1",
             {kind, id});
-  if (last.empty()) {
+  if (last.empty()) return std::nullopt;
+  return fmt::format("{}: {}", ago(last[0].age(1)), last[0][0]);
+}
+
+std::string summary_of_unlisted(Connection& connection, const std::string& kind,
+                                const std::string& id) {
+  const std::string start = fmt::format("Job {} is not listed by its source", id);
+  const std::string hint = id_hint(id);
+  if (!can_read_history(connection)) {
+    return start + (hint.empty() ? ", so there is nothing to recover." : ". " + hint);
+  }
+  const std::optional<std::string> last = last_recovery(connection, kind, id);
+  if (!last) {
     if (!hint.empty()) return start + ". " + hint;
     return start +
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
@@ -147,7 +155,7 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
     fate = left->empty() ? "It has since finished, failed or been removed"
                          : "It awaits its next attempt";
   }
-  return fmt::format("Job {} was recovered {}: {}. {}.", id, ago(last[0].age(1)), last[0][0], fate);
+  return fmt::format("Job {} was recovered {}. {}.", id, *last, fate);
 }
 
 std::optional<Suggestion> stop_suggestion(const Job& job) {

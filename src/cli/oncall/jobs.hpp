@@ -66,6 +66,9 @@ std::optional<Job> read_job(Connection& connection, const std::string& kind, con
 
 // The job's state in one sentence.
 std::string summary_of(const Job& job);
+// When and why ql3 last recovered the job, if the caller may read the history.
+std::optional<std::string> last_recovery(Connection& connection, const std::string& kind,
+                                         const std::string& id);
 // Tells a job that ql3 has requeued from one that it does not know.
 std::string summary_of_unlisted(Connection& connection, const std::string& kind,
                                 const std::string& id);

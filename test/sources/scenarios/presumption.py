@@ -8,6 +8,8 @@ from river_site import PROCESS
 from suite import PROGRAM, needs_slots, only, scenario, send, until
 
 PRESUME = ("--presume-dead", "12s")
+# On the watcher's own host, the process probe would see a worker of Solid Queue, and evidence outranks a presumption.
+ELSEWHERE = "web-1"
 
 
 def hold(site, name, *jobs, **keywords):
@@ -19,7 +21,7 @@ def hold(site, name, *jobs, **keywords):
 @scenario(ci=["river", "solid_queue"])
 def killed_container(site):
     site.supervise("--metrics", "127.0.0.1:0", "--json")
-    victim = hold(site, "victim", "lost")
+    victim = hold(site, "victim", "lost", host=ELSEWHERE)
     hold(site, "survivor", "kept")
     victim.vanish()
     site.await_state("lost", "waiting")
@@ -43,7 +45,7 @@ def killed_container(site):
 @scenario()
 def wrapper_returns_too_late(site):
     site.supervise()
-    victim = hold(site, "victim", "lost")
+    victim = hold(site, "victim", "lost", host=ELSEWHERE)
     hold(site, "witness", "kept")
     paused = victim.tree()
     send(paused, signal.SIGSTOP)
@@ -57,7 +59,7 @@ def wrapper_returns_too_late(site):
 def killed_during_a_stop(site):
     site.supervise()
     hung, _ = site.add("hung", "other")
-    worker = hold(site, "a", "hung", "other")
+    worker = hold(site, "a", "hung", "other", host=ELSEWHERE)
     hold(site, "witness", "kept")
     command = site.stop_worker("hung", "10m")
     worker.expect("stopping the worker")
