@@ -32,8 +32,9 @@ def check_flags(tree):
     same(old_commands - set(commands), set(), f"all {len(old_commands)} subcommands exist")
     same(old_flags - set().union(*current.values()), set(), f"all {len(old_flags)} flags exist")
     manual = "".join(path.read_text() for path in (tree / "docs").rglob("*.md")).replace("\\\n", " ")
+    # A command's flags end at "--", or with the sentence that mentions the command.
     documented = {(name, flag) for name, rest in re.findall(r"\bql3 ([a-z-]+)([^`|;\n]*)", manual) if name in current
-                  for flag in re.findall(FLAG, rest.split(" -- ")[0]) if flag in old_flags}
+                  for flag in re.findall(FLAG, re.split(r" -- |\. (?=[A-Z])", rest)[0]) if flag in old_flags}
     same({(name, flag) for name, flag in documented if flag not in current[name]}, set(),
          f"all {len(documented)} documented pairs of subcommand and flag exist")
 
