@@ -8,7 +8,9 @@ namespace ql3 {
 namespace {
 
 double random_between(double low, double high) {
-  thread_local std::minstd_rand generator(std::random_device{}());
+  // std::random_device throws in a chroot without /dev/urandom, and jitter needs no secret seed.
+  thread_local std::minstd_rand generator(static_cast<std::minstd_rand::result_type>(
+      std::chrono::steady_clock::now().time_since_epoch().count()));
   return std::uniform_real_distribution<double>(low, high)(generator);
 }
 

@@ -71,6 +71,7 @@ void require_columns(Relation table, const own_table::description& what) {
            errmsg("the tables of ql3 are not as installed: \"%s\" has no column \"%s\" in its place", what.name,
                   wanted.name),
            errhint("Run ql3.ql3_ready() to list the differences. Undo them, or restore a dump into a new database.")));
+    // cppcheck-suppress nullPointerRedundantCheck ; ereport(ERROR) does not return
     if (found->atttypid != wanted.type && !is_stored_as(found->atttypid, wanted.type))
       ereport(
           ERROR,
