@@ -87,8 +87,8 @@ contract: pgroot ## record the expected catalog in src/pg/*.contract, and the re
 		cmp -s "build/$$each" "src/pg/$$each" || cp "build/$$each" "src/pg/$$each"; done
 	+@$(again) $(parallel) pgroot
 
-errors: ## write docs/errors.md from the sources
-	@test/tools/errors_page >build/errors.md && cp build/errors.md docs/errors.md
+errors: ## write docs/6-reference/errors.md from the sources
+	@test/tools/errors_page >build/errors.md && cp build/errors.md docs/6-reference/errors.md
 
 pages: pgroot errors ## update the generated references and the example output in docs/
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/docs --write
@@ -154,7 +154,7 @@ check-model: deps-world ## every run and mutant of the protocol's models; check-
 check-sources: deps-world pgroot tools ## every scenario with every source; check-world has a sample
 	@test/t/sources --all
 
-check-deploy: deps-world pgroot tools ## the setups of docs/deploy.md under systemd, Docker and the kubelet; needs root
+check-deploy: deps-world pgroot tools ## the setups of docs/2-deploy/platforms.md under systemd, Docker and the kubelet; needs root
 	@test/run deploy
 
 MAJORS ?=
@@ -212,7 +212,7 @@ EXTRA ?=
 bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
 	+@$(again) $(parallel) pgroot
 	@bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
-		$(if $(filter full,$(SCALE)),--out test/bench/results --document docs/performance.md,--out build/bench)
+		$(if $(filter full,$(SCALE)),--out test/bench/results --document docs/6-reference/performance.md,--out build/bench)
 	+@$(if $(SCENES),,$(again) bench-standalone)
 
 BENCHMARKS ?=

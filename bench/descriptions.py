@@ -15,7 +15,7 @@ BENCHMARKS: dict[str, tuple[str, str]] = {
     "S13": ("Real queues", "The time from killing a real queue's worker until its jobs run again."),
 }
 
-# The figures that docs/performance.md shows, by benchmark and by the start of the figure's description.
+# The figures that docs/6-reference/performance.md shows, by benchmark and by the start of the figure's description.
 SUMMARY: dict[str, tuple[str, ...]] = {
     "S1": ("1,000,000 new jobs relative to 1,000: time",),
     "S2": ("throughput relative to",),

@@ -1,4 +1,4 @@
-# What the kubernetes: probe can use; see docs/kubernetes.md. Replace the namespace "jobs", and create
+# What the kubernetes: probe can use; see docs/5-extend/kubernetes.md. Replace the namespace "jobs", and create
 # the Role and its binding in each probed namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

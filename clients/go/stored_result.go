@@ -11,7 +11,7 @@ import (
 // MaxResultBytes is the largest result that a repeat returns, measured as compact JSON with non-ASCII characters escaped.
 const MaxResultBytes = 256 << 10
 
-// See "Stored results" in docs/dispatch.md.
+// See "Stored results" in docs/4-at-most-once/dispatch.md.
 const (
 	jsonPrefix    = "ql3:json:"
 	omittedPrefix = "ql3:omitted:"

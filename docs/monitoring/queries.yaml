@@ -1,5 +1,5 @@
 # Queries for prometheus-postgres-exporter (--extend.query-path). Its role needs the observer profile.
-# Each query is bounded like the view it reads: docs/oncall.md.
+# Each query is bounded like the view it reads: docs/3-operate/alerts.md.
 ql3_backlog:
   query: "SELECT kind, state, targets, extract(epoch FROM statement_timestamp() - due_since) AS overdue_seconds, most_failures FROM ql3.backlog WHERE attached"
   metrics:

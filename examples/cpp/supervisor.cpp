@@ -16,7 +16,8 @@
 #include <ql3/probe.hpp>
 #include <ql3/supervisor.hpp>
 
-// Only the form; a real one compares start times too, since a pid is given again (docs/probes.md).
+// Only the form; a real one compares start times too, since a pid is given again
+// (docs/5-extend/probes.md).
 class PidProbe final : public ql3::Probe {
  public:
   std::string identity() const override { return "pid"; }

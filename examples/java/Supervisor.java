@@ -49,7 +49,7 @@ public final class Supervisor {
     }
   }
 
-  /** Only the form; a real one compares start times too, since a pid is given again (docs/probes.md). */
+  /** Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md). */
   private static String probe(Integer pid) {
     if (pid == null) return "unknown";
     return ProcessHandle.of(pid).isPresent() ? "running" : "not_running";

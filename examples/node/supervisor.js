@@ -49,7 +49,7 @@ class Database {
   }
 }
 
-// Only the form; a real one compares start times too, since a pid is given again (docs/probes.md).
+// Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md).
 function probe(source) {
   if (!source || source.pid === null) return 'unknown';
   return fs.existsSync(`/proc/${source.pid}`) ? 'running' : 'not_running';

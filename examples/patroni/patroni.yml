@@ -1,4 +1,4 @@
-# One node of three, for ql3 in synchronous mode; docs/high-availability.md says why each setting is so.
+# One node of three, for ql3 in synchronous mode; docs/4-at-most-once/failover.md says why each setting is so.
 scope: control
 namespace: /service/
 name: db1

@@ -42,7 +42,7 @@ class Database:
 
 
 def probe(source):
-    """Only the form; a real one compares start times too, since a pid is given again (docs/probes.md)."""
+    """Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md)."""
     if source is None or source["pid"] is None:
         return "unknown"
     return "running" if os.path.exists(f"/proc/{source['pid']}") else "not_running"

@@ -23,8 +23,9 @@ struct KubernetesOptions {
   std::string token_file;
 };
 
-// Watches the pods of its namespaces on background threads; docs/probes.md has the rules. It keeps
-// its sightings in memory, so a pod that vanished before this object first saw it is unknown.
+// Watches the pods of its namespaces on background threads; docs/5-extend/probes.md has the rules.
+// It keeps its sightings in memory, so a pod that vanished before this object first saw it is
+// unknown.
 class QL3_API KubernetesProbe final : public Probe {
  public:
   // std::invalid_argument when there is no server to ask, or a file cannot be read.

@@ -1,5 +1,6 @@
 // The format in which a succeeded dispatch stores its action's return value in `detail`.
-// The Python and Go clients implement the same format; see "Stored results" in docs/dispatch.md.
+// The Python and Go clients implement the same format; see "Stored results" in
+// docs/4-at-most-once/dispatch.md.
 #pragma once
 
 #include <cstddef>

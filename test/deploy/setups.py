@@ -1,4 +1,4 @@
-"""What the tests of docs/deploy.md share: the page's text, a real queue, and the files that a machine or container needs.
+"""What the tests of docs/2-deploy/platforms.md share: the page's text, a real queue, and the files that a machine or container needs.
 
 Nothing has a network. The database is reached by its socket, and programs find this machine's libraries in a mount.
 """
@@ -30,7 +30,7 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 def documented(heading, language):
     """The first block in that language under that heading."""
-    section = (ROOT / "docs/deploy.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs/2-deploy/platforms.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.search(rf"^```{language}\n(.*?)^```", section, re.M | re.S)[1]
 
 

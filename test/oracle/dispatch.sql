@@ -1,5 +1,5 @@
 -- Dispatch once more, for comparison only: one item after the other, no concurrency, no durability, no limits. Written from
--- docs/dispatch.md, not from the C++.
+-- docs/4-at-most-once/dispatch.md, not from the C++.
 CREATE TABLE oracle.attempt (
   n bigserial PRIMARY KEY, item text, token uuid, writer text, action text, args jsonb, permit uuid,
   released boolean NOT NULL DEFAULT false, contradicted boolean NOT NULL DEFAULT false, overdue boolean NOT NULL DEFAULT false,

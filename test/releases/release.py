@@ -49,7 +49,7 @@ def build(commit):
 
 def has_fleet(commit):
     """Whether the release has ql3 run and ql3 watch, which keep state outside the extension."""
-    return not attempt("git", "-C", ROOT, "cat-file", "-e", f"{commit}:docs/run.md").returncode
+    return not attempt("git", "-C", ROOT, "cat-file", "-e", f"{commit}:src/cli/run").returncode
 
 
 def build_cli(commit):

@@ -9,7 +9,7 @@ SELECT pronamespace::regnamespace || '.' || proname, coalesce(proargnames[:prona
        ARRAY(SELECT format_type(unnest(proargtypes), NULL)), pronargdefaults
   FROM pg_proc WHERE pronamespace IN ('ql3'::regnamespace, 'ql3_ledger'::regnamespace)
    AND prorettype NOT IN ('trigger'::regtype, 'internal'::regtype)
-   AND oid::regprocedure::text !~ '^ql3_ledger[.][a-z]+_lost[(](text,)+jsonb'  -- changed; see docs/upgrade.md
+   AND oid::regprocedure::text !~ '^ql3_ledger[.][a-z]+_lost[(](text,)+jsonb'  -- changed; see docs/3-operate/upgrade.md
 """
 COLUMNS = """
 SELECT format('%s.%s %s', c.oid::regclass, attname, atttypid::regtype) FROM pg_class AS c JOIN pg_attribute ON attrelid = c.oid

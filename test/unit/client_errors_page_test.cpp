@@ -1,4 +1,5 @@
-// docs/errors.md says of every SQLSTATE that the server raises what the client makes of it.
+// docs/6-reference/errors.md says of every SQLSTATE that the server raises what the client makes of
+// it.
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -22,7 +23,7 @@ std::vector<std::string> cells(const std::string& line) {
 
 TEST(errors_page, agrees_with_the_clients_own_table) {
   const auto page =
-      std::filesystem::path(__FILE__).parent_path() / ".." / ".." / "docs" / "errors.md";
+      std::filesystem::path(__FILE__).parent_path() / "../../docs/6-reference/errors.md";
   std::ifstream file(page);
   ASSERT_TRUE(file) << page;
   int checked = 0;

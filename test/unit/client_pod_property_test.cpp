@@ -1,9 +1,9 @@
 // Simulates clusters whose truth is known, and checks that a live worker is never judged dead.
 // QL3_PROPERTY_SEEDS sets the number of simulations.
 //
-// The simulation keeps to the assumptions in docs/probes.md. Everything else varies: naming,
-// sidecars, reused names and addresses, clock offsets, late status, partitions, forced deletion,
-// grace periods, permissions, and supervisors that are restarted or absent.
+// The simulation keeps to the assumptions in docs/5-extend/probes.md. Everything else varies:
+// naming, sidecars, reused names and addresses, clock offsets, late status, partitions, forced
+// deletion, grace periods, permissions, and supervisors that are restarted or absent.
 #include <algorithm>
 #include <cstdlib>
 #include <deque>

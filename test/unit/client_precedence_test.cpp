@@ -89,10 +89,12 @@ TEST(Precedence, ManualPrintsTheTable) {
                          to_text(rank.verdict));
   }
   std::ostringstream page;
-  page << std::ifstream(std::filesystem::path(__FILE__).parent_path() / "../../docs/probes.md")
+  page << std::ifstream(std::filesystem::path(__FILE__).parent_path() /
+                        "../../docs/5-extend/probes.md")
               .rdbuf();
-  EXPECT_NE(page.str().find(table + "\n"), std::string::npos) << "docs/probes.md must contain:\n"
-                                                              << table;
+  EXPECT_NE(page.str().find(table + "\n"), std::string::npos)
+      << "docs/5-extend/probes.md must contain:\n"
+      << table;
 }
 
 }  // namespace

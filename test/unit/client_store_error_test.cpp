@@ -14,7 +14,8 @@ struct Row {
   std::vector<const char*> states;
 };
 
-// The table of docs/errors.md. Codes without a state are found out by the client itself.
+// The table of docs/6-reference/errors.md. Codes without a state are found out by the client
+// itself.
 const Row table[] = {
     {"unreachable", true, {}},
     {"lost_reply", true, {"08000", "08001", "08003", "08004", "08006", "08007", "08P01"}},

@@ -1,4 +1,4 @@
-"""The dispatch protocol for one call of once(): claim, permit, settle. See docs/dispatch.md. This module does no I/O."""
+"""The dispatch protocol for one call of once(): claim, permit, settle. See docs/4-at-most-once/dispatch.md. This module does no I/O."""
 
 import math
 import os

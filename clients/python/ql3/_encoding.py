@@ -15,7 +15,7 @@ from typing import Any, Optional
 
 from ._models import field_as_json, is_orm_object, is_pydantic_model, model_as_json
 
-# See "Stored results" in docs/dispatch.md.
+# See "Stored results" in docs/4-at-most-once/dispatch.md.
 JSON_PREFIX = "ql3:json:"
 OMITTED_PREFIX = "ql3:omitted:"
 MAX_RESULT_BYTES = 256 * 1024

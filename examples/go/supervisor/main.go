@@ -42,7 +42,7 @@ func ask[T any](db *pgxpool.Pool, to pgx.RowToFunc[T], statement string, values 
 	}
 }
 
-// judge is only the form; a real probe compares start times too, since a pid is given again (docs/probes.md).
+// judge is only the form; a real probe compares start times too, since a pid is given again (docs/5-extend/probes.md).
 func judge(db *pgxpool.Pool, owner, token string, t target) string {
 	note := "unknown"
 	if t.PID != nil {

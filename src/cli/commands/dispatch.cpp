@@ -29,7 +29,7 @@ namespace ql3::cli {
 
 namespace {
 
-// As in docs/dispatch.md.
+// As in docs/4-at-most-once/dispatch.md.
 constexpr char requests[] =
     R"(Example:
   ql3 dispatch --done-ok --request order-17 --item payment --action charge -- ./charge 17

@@ -167,7 +167,8 @@ const Command confirm_command(
                      "system identifier of the current primary")
           ->required();
       app.add_option("--timeline", of->timeline, "timeline of the current primary")->required();
-      app.add_option("--method", of->method, "why no dispatch can be missing; see docs/dispatch.md")
+      app.add_option("--method", of->method,
+                     "why no dispatch can be missing; see docs/4-at-most-once/dispatch.md")
           ->required()
           ->transform(choice_of({"synchronous", "drained"}));
       app.footer(

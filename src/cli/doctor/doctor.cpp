@@ -230,7 +230,7 @@ class Examination {
         add({Severity::ok, "protected_by_probe", kind, name, "protected by a probe"});
       } else {
         add({Severity::fail, "unprotected_jobs", kind, name, verdict->reason,
-             "see docs/probes.md"});
+             "see docs/5-extend/probes.md"});
       }
     }
   }

@@ -1,4 +1,4 @@
-// ql3 doctor: if a worker died now, would its jobs come back? See docs/doctor.md.
+// ql3 doctor: if a worker died now, would its jobs come back? See docs/3-operate/doctor.md.
 #pragma once
 
 #include <cstdint>

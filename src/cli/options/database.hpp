@@ -1,4 +1,4 @@
-// Chooses the database when the command line does not name one. See docs/cli.md.
+// Chooses the database when the command line does not name one. See docs/6-reference/cli.md.
 #pragma once
 
 #include <string>

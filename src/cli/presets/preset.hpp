@@ -1,4 +1,4 @@
-// A preset is a SQL template for one job queue, installed with the CLI. docs/queues.md describes
+// A preset is a SQL template for one job queue, installed with the CLI. queues/README.md describes
 // the file format.
 #pragma once
 

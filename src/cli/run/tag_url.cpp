@@ -15,7 +15,7 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
-// docs/drivers.md has the same lines.
+// docs/2-deploy/drivers.md has the same lines.
 constexpr std::string_view sqlalchemy_remedy =
     "SQLAlchemy with asyncpg needs "
     R"(connect_args={"server_settings": {"application_name": os.environ.get("PGAPPNAME", "")}})";
@@ -119,7 +119,7 @@ std::string tag_remedy(std::string_view session_name, std::string_view url) {
   if (session_name.starts_with("dbos_transact")) remedy = dbos_remedy;
   if (!remedy.empty()) return std::string(remedy);
   return "if its driver ignores PGAPPNAME, pass --tag-url; neither the application nor a pooler "
-         "may set another name (docs/drivers.md)";
+         "may set another name (docs/2-deploy/drivers.md)";
 }
 
 }  // namespace ql3::cli::wrapper

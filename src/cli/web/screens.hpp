@@ -1,4 +1,4 @@
-// The screens of ql3 web. See docs/web.md.
+// The screens of ql3 web. See docs/3-operate/web.md.
 #pragma once
 
 #include "cli/oncall/dispatches.hpp"

@@ -47,7 +47,8 @@ std::string_view extend(const writer_name& who, std::int64_t observe_after) {
   return "extended";
 }
 
-// Keeps the token as released, so that a delayed claim with it gets no attempt (docs/dispatch.md, delayed duplicates).
+// Keeps the token as released, so that a delayed claim with it gets no attempt (docs/4-at-most-once/dispatch.md,
+// delayed duplicates).
 void spend_token(const writer_name& who) {
   live_lineage const live = read_live_lineage();
   new_attempt spent{};

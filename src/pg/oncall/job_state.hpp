@@ -1,4 +1,4 @@
-// Gives each job the one state that every command and metric shows. See docs/oncall.md.
+// Gives each job the one state that every command and metric shows. See docs/3-operate/runbook.md.
 #pragma once
 
 #include "pg/oncall/control_filter.hpp"

@@ -1,5 +1,5 @@
 // The checks of ql3_ready: what each finds becomes one row, and nothing that it finds is an error of the call.
-// docs/supervise.md names them all.
+// docs/5-extend/extension.md names them all.
 #pragma once
 
 #include "pg/server/long_text.hpp"

@@ -30,7 +30,7 @@ extern "C" {
 
 namespace ql3::pg::compat {
 
-// Whether the suites run on this major (docs/install.md).
+// Whether the suites run on this major (docs/1-start/install.md).
 inline constexpr bool is_tested = PG_VERSION_NUM >= 130000 && PG_VERSION_NUM < 190000;
 
 // heap_getattr is inline, and since 2026 calls what older minor releases lack: they could not load the library.

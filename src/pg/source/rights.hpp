@@ -1,5 +1,5 @@
-// Whose rights code runs with (docs/security.md). The functions of ql3 run as their caller, so that nothing the caller
-// left pending can run as anybody else.
+// Whose rights code runs with (docs/5-extend/security.md). The functions of ql3 run as their caller, so that nothing
+// the caller left pending can run as anybody else.
 #pragma once
 
 #include "pg/source/sources.hpp"

@@ -18,7 +18,7 @@ VERSION = "1.34.3"
 PACKAGES = [f"kubernetes-server={VERSION}", "etcd=3.4.16"]
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
-# The permissions that docs/probes.md recommends, and the least that works.
+# The permissions that docs/5-extend/probes.md recommends, and the least that works.
 FULL_ACCESS = {"pods": ["list", "watch"], "nodes": ["get", "list"], "leases": ["get", "list"]}
 LIST_ONLY = {"pods": ["list"]}
 

@@ -1,4 +1,4 @@
-"""The external system of the recipes in docs/jobs.md: a mail service that counts its deliveries."""
+"""The external system of the recipes in docs/4-at-most-once/jobs.md: a mail service that counts its deliveries."""
 
 import collections
 import json

@@ -1,4 +1,4 @@
-"""The recipes of docs/jobs.md, unchanged, in real queues. The role app owns each database and is no superuser."""
+"""The recipes of docs/4-at-most-once/jobs.md, unchanged, in real queues. The role app owns each database and is no superuser."""
 
 import collections
 import json
@@ -15,7 +15,7 @@ from wrapped import ENVIRONMENT, PROGRAM, SCRATCH, Logged, Session, dsn_of
 
 INSTALLED = Path(ROOT, "build/queues")
 DATA = Path(ROOT, "test/t/data/once_jobs")
-BLOCKS = re.findall(r"^```(\w+) (\S+)\n(.*?)^```$", Path(ROOT, "docs/jobs.md").read_text(), re.M | re.S)
+BLOCKS = re.findall(r"^```(\w+) (\S+)\n(.*?)^```$", Path(ROOT, "docs/4-at-most-once/jobs.md").read_text(), re.M | re.S)
 FRAMEWORKS = ("celery==5.7.0", "django==5.2.20", "django-tasks==0.12.0", "django-tasks-db==0.13.0", "sqlalchemy==2.1.10",
               "psycopg[binary]==3.3.11")
 

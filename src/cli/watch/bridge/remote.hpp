@@ -1,5 +1,5 @@
 // A connection to the queue's database. This folder has the parts of "ql3 watch", which supervises
-// a queue whose database has no extension. See docs/managed.md.
+// a queue whose database has no extension. See docs/6-reference/watch.md.
 #pragma once
 
 #include <mutex>

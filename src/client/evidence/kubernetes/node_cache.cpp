@@ -70,12 +70,12 @@ std::vector<std::string> node_permission_warnings(Api& api) {
   if (node.forbidden()) {
     return {
         "no permission to get nodes: the jobs of a pod that vanishes without a final status "
-        "stay unknown (docs/kubernetes.md#permissions)"};
+        "stay unknown (docs/5-extend/kubernetes.md#permissions)"};
   }
   if (node.not_found() && check(leases_path, "Lease").forbidden()) {
     return {
         "no permission to get leases in namespace kube-node-lease: the jobs of a pod that "
-        "vanishes without a final status wait for 60 s (docs/kubernetes.md#permissions)"};
+        "vanishes without a final status wait for 60 s (docs/5-extend/kubernetes.md#permissions)"};
   }
   return {};
 }

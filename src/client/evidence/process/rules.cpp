@@ -302,7 +302,7 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
     ProbeAnswer answer = unverifiable_worker(
         "the job has no recorded worker process: name the worker HOST:PID, or let its connection "
         "carry the tag of ql3 run, which some drivers drop "
-        "(docs/queues.md#jobs-without-a-recorded-worker)");
+        "(docs/1-start/stuck-jobs.md)");
     if (!local) answer.host = worker.host;
     return answer;
   }

@@ -13,7 +13,7 @@ tests:
         alertname: Ql3NoSupervisor
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "no supervisor is scraped", runbook: "docs/oncall.md#ql3nosupervisor"}
+            exp_annotations: {summary: "no supervisor is scraped", runbook: "docs/3-operate/alerts.md#ql3nosupervisor"}
   - name: Ql3SupervisorSilent
     interval: 1m
     input_series:
@@ -24,7 +24,7 @@ tests:
         alertname: Ql3SupervisorSilent
         exp_alerts:
           - exp_labels: {severity: page, cell: "1"}
-            exp_annotations: {summary: "a supervisor has finished no pass for 3 minutes", runbook: "docs/oncall.md#ql3supervisorsilent"}
+            exp_annotations: {summary: "a supervisor has finished no pass for 3 minutes", runbook: "docs/3-operate/alerts.md#ql3supervisorsilent"}
   - name: Ql3OwnerVanished
     interval: 1m
     input_series:
@@ -37,7 +37,7 @@ tests:
         alertname: Ql3OwnerVanished
         exp_alerts:
           - exp_labels: {severity: page, kind: job}
-            exp_annotations: {summary: "claims expired and no supervisor took them over", runbook: "docs/oncall.md#ql3ownervanished"}
+            exp_annotations: {summary: "claims expired and no supervisor took them over", runbook: "docs/3-operate/alerts.md#ql3ownervanished"}
   - name: Ql3BacklogOverdue
     interval: 1m
     input_series:
@@ -50,7 +50,7 @@ tests:
         alertname: Ql3BacklogOverdue
         exp_alerts:
           - exp_labels: {severity: page, kind: job}
-            exp_annotations: {summary: "a check has been due for 10 minutes", runbook: "docs/oncall.md#ql3backlogoverdue"}
+            exp_annotations: {summary: "a check has been due for 10 minutes", runbook: "docs/3-operate/alerts.md#ql3backlogoverdue"}
   - name: Ql3Parked
     interval: 1m
     input_series:
@@ -62,7 +62,7 @@ tests:
         alertname: Ql3Parked
         exp_alerts:
           - exp_labels: {severity: ticket, kind: job}
-            exp_annotations: {summary: "parked jobs need operator action", runbook: "docs/oncall.md#ql3parked"}
+            exp_annotations: {summary: "parked jobs need operator action", runbook: "docs/3-operate/alerts.md#ql3parked"}
   - name: Ql3FailsAgainAndAgain
     interval: 1m
     input_series:
@@ -74,7 +74,7 @@ tests:
         alertname: Ql3FailsAgainAndAgain
         exp_alerts:
           - exp_labels: {severity: ticket, kind: job}
-            exp_annotations: {summary: "the check of a job has failed 5 times or more", runbook: "docs/oncall.md#ql3failsagainandagain"}
+            exp_annotations: {summary: "the check of a job has failed 5 times or more", runbook: "docs/3-operate/alerts.md#ql3failsagainandagain"}
   - name: Ql3SourceOrStoreFails
     interval: 1m
     input_series:
@@ -86,7 +86,7 @@ tests:
         alertname: Ql3SourceOrStoreFails
         exp_alerts:
           - exp_labels: {severity: page, cell: "2"}
-            exp_annotations: {summary: "a supervisor reports database errors or unreadable sources", runbook: "docs/oncall.md#ql3sourceorstorefails"}
+            exp_annotations: {summary: "a supervisor reports database errors or unreadable sources", runbook: "docs/3-operate/alerts.md#ql3sourceorstorefails"}
   - name: Ql3Fenced
     interval: 1m
     input_series:
@@ -98,7 +98,7 @@ tests:
         alertname: Ql3Fenced
         exp_alerts:
           - exp_labels: {severity: ticket, cause: late}
-            exp_annotations: {summary: "claims are lost before they end", runbook: "docs/oncall.md#ql3fenced"}
+            exp_annotations: {summary: "claims are lost before they end", runbook: "docs/3-operate/alerts.md#ql3fenced"}
   - name: Ql3DispatchOverdue
     interval: 1m
     input_series:
@@ -110,7 +110,7 @@ tests:
         alertname: Ql3DispatchOverdue
         exp_alerts:
           - exp_labels: {severity: page, standing: overdue}
-            exp_annotations: {summary: "a dispatch is overdue and has no outcome", runbook: "docs/oncall.md#ql3dispatchoverdue"}
+            exp_annotations: {summary: "a dispatch is overdue and has no outcome", runbook: "docs/3-operate/alerts.md#ql3dispatchoverdue"}
   - name: Ql3DispatchUnknown
     interval: 1m
     input_series:
@@ -122,7 +122,7 @@ tests:
         alertname: Ql3DispatchUnknown
         exp_alerts:
           - exp_labels: {severity: ticket, standing: unknown}
-            exp_annotations: {summary: "the outcome of a dispatch is unknown", runbook: "docs/oncall.md#ql3dispatchunknown"}
+            exp_annotations: {summary: "the outcome of a dispatch is unknown", runbook: "docs/3-operate/alerts.md#ql3dispatchunknown"}
   - name: Ql3DispatchConflict
     interval: 1m
     input_series:
@@ -134,7 +134,7 @@ tests:
         alertname: Ql3DispatchConflict
         exp_alerts:
           - exp_labels: {severity: page, standing: conflict}
-            exp_annotations: {summary: "a dispatch has conflicting outcomes", runbook: "docs/oncall.md#ql3dispatchconflict"}
+            exp_annotations: {summary: "a dispatch has conflicting outcomes", runbook: "docs/3-operate/alerts.md#ql3dispatchconflict"}
   - name: Ql3DispatchHalted
     interval: 1m
     input_series:
@@ -145,7 +145,7 @@ tests:
         alertname: Ql3DispatchHalted
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "dispatch is halted", runbook: "docs/oncall.md#ql3dispatchhalted"}
+            exp_annotations: {summary: "dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchhalted"}
   - name: Ql3HorizonHeld
     interval: 1m
     input_series:
@@ -156,7 +156,7 @@ tests:
         alertname: Ql3HorizonHeld
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "dead rows cannot be removed", runbook: "docs/oncall.md#ql3horizonheld"}
+            exp_annotations: {summary: "dead rows cannot be removed", runbook: "docs/3-operate/alerts.md#ql3horizonheld"}
   - name: Ql3AuditTampered
     interval: 1m
     input_series:
@@ -167,7 +167,7 @@ tests:
         alertname: Ql3AuditTampered
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "the audit log was altered", runbook: "docs/oncall.md#ql3audittampered"}
+            exp_annotations: {summary: "the audit log was altered", runbook: "docs/3-operate/alerts.md#ql3audittampered"}
   - name: Ql3JobsStuck
     interval: 1m
     input_series:
@@ -179,4 +179,4 @@ tests:
         alertname: Ql3JobsStuck
         exp_alerts:
           - exp_labels: {severity: page, kind: job, state: unknown}
-            exp_annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/oncall.md#ql3jobsstuck"}
+            exp_annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/3-operate/alerts.md#ql3jobsstuck"}

@@ -1,4 +1,4 @@
-"""A Django project for the django-tasks recipe of docs/jobs.md. libpq's environment names the server."""
+"""A Django project for the django-tasks recipe of docs/4-at-most-once/jobs.md. libpq's environment names the server."""
 import os
 
 SECRET_KEY = "test"

@@ -1,4 +1,4 @@
-// Runs the ShipWorker of docs/jobs.md. The arguments are the concurrency and the queue.
+// Runs the ShipWorker of docs/4-at-most-once/jobs.md. The arguments are the concurrency and the queue.
 package main
 
 import (

@@ -1,4 +1,4 @@
-"""A raw writer of dispatch: a process that keeps the rules of docs/dispatch.md, and sends late and wrong messages
+"""A raw writer of dispatch: a process that keeps the rules of docs/4-at-most-once/dispatch.md, and sends late and wrong messages
 beside."""
 
 import os
