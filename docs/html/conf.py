@@ -14,7 +14,7 @@ myst_heading_anchors = 4
 html_theme = "furo"
 html_static_path = ["."]
 html_css_files = ["site.css"]
-include_patterns = ["*.md", "docs/**.md", "clients/**.md", "examples/**.md", "queues/**.md", "test/**.md"]
+include_patterns = ["*.md", "docs/**.md", "clients/**.md", "examples/**.md", "queues/**.md", "src/**.md", "test/**.md"]
 exclude_patterns = ["build", "**/node_modules"]
 html_show_copyright = html_show_sourcelink = False
 html_copy_source = False

@@ -1,5 +1,5 @@
 # Apply in the workers' namespace. Set the image, and the secret that holds the database URL.
-# docs/5-extend/probes.md lists the optional permissions on nodes.
+# docs/5-extend/kubernetes.md#permissions lists the optional permissions on nodes.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: ql3}

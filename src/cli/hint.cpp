@@ -25,15 +25,24 @@ bool names_a_view(const std::string& message) {
   return false;
 }
 
+// The server's words may be translated, the names in them are not.
+// A library that could not be loaded is named too, and no grant helps.
+bool names_ql3(const std::string& message) {
+  return message.find("ql3") != std::string::npos && message.find("ql3.so") == std::string::npos;
+}
+
 }  // namespace
+
+bool lacks_extension(const StoreError& error) {
+  const ServerText& server = error.server();
+  if (error.code() != StoreCode::not_ready || !server.hint.empty()) return false;
+  return (error.sqlstate() == "3F000" && names_ql3(server.message)) ||
+         (error.sqlstate() == "42P01" && server.message.find("\"ql3.") != std::string::npos);
+}
 
 std::string hint_for(const StoreError& error) {
   const ServerText& server = error.server();
   if (!server.hint.empty()) return server.hint;
-  // The server's words may be translated, the names in them are not.
-  // A library that could not be loaded is named too, and no grant helps.
-  const bool about_us = server.message.find("ql3") != std::string::npos &&
-                        server.message.find("ql3.so") == std::string::npos;
   switch (error.code()) {
     case StoreCode::unreachable:
       if (std::string_view(error.what()).find("certificate") != std::string_view::npos) {
@@ -47,8 +56,7 @@ std::string hint_for(const StoreError& error) {
       return "--dsn takes 'name=value name=value …' or 'postgresql://user@host/database'; "
              "check PGPORT and the other variables of libpq as well.";
     case StoreCode::not_ready:
-      if ((error.sqlstate() == "3F000" && about_us) ||
-          (error.sqlstate() == "42P01" && server.message.find("\"ql3.") != std::string::npos)) {
+      if (lacks_extension(error)) {
         return "To recover jobs, run \"ql3 watch\" first, with the same URL. "
                "It needs no extension, but dispatch does: CREATE EXTENSION ql3 there, or name "
                "another database with --dsn. "
@@ -70,7 +78,7 @@ std::string hint_for(const StoreError& error) {
                "extension "
                "grants: SELECT ql3.ql3_grant(role, 'observer').";
       }
-      if (about_us) {
+      if (names_ql3(server.message)) {
         return "The owner of the extension can grant a profile: SELECT ql3.ql3_grant(role, "
                "profile); "
                "the profiles are runtime, observer and operator.";

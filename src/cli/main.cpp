@@ -48,6 +48,22 @@ int report(const StoreError& error) {
   return exit_code_of(error);
 }
 
+// On a first day, a missing extension means only that ql3 watch has not run yet.
+Run explain_missing_setup(Run run) {
+  return [run = std::move(run)]() -> int {
+    try {
+      return run();
+    } catch (const StoreError& error) {
+      if (!lacks_extension(error)) throw;
+      log::error("not_ready: ql3 is not set up in this database");
+      log::error(
+          "hint: Run \"ql3 watch\" first, with the same URL. If it already runs, check that "
+          "QL3_DSN names its database.");
+      return exit_code_of(error);
+    }
+  };
+}
+
 int refuse(const std::string& why) {
   std::cerr << printable(input::redact_secrets(why)) << "\nRun with --help for more information.\n";
   return usage;
@@ -96,6 +112,9 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   if (database.under_watch == UnderWatch::unregister) {
     run = ask_before_detach(*program.get_subcommands().front(), run);
   }
+  const std::string& command = program.get_subcommands().front()->get_name();
+  if (command == "status" || command == "explain" || command == "web" || command == "requeue")
+    run = explain_missing_setup(run);
   return std::nullopt;
 }
 

@@ -168,7 +168,7 @@ const Command confirm_command(
           ->required();
       app.add_option("--timeline", of->timeline, "timeline of the current primary")->required();
       app.add_option("--method", of->method,
-                     "why no dispatch can be missing; see docs/4-at-most-once/dispatch.md")
+                     "why no dispatch can be missing; see docs/4-at-most-once/failover.md")
           ->required()
           ->transform(choice_of({"synchronous", "drained"}));
       app.footer(

@@ -166,8 +166,7 @@ const Command explain_command(
       const auto options = std::make_shared<ExplainOptions>();
       app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
       app.add_option("ID", options->id, "job id, or a dispatch's UUID or request uid")->required();
-      app.add_flag("--verbose", options->verbose,
-                   "also show the history, the claim and the SQL calls");
+      app.add_flag("--verbose", options->verbose, "also show the history and ql3's internal state");
       add_database_options(app, options->database);
       app.footer("Example: ql3 explain river 42");
       return [options] { return explain(*options); };

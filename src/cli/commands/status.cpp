@@ -223,7 +223,8 @@ Run declare_status(CLI::App& app) {
   return [options] { return status(*options); };
 }
 
-const Command status_command(Group::first_day, "status", "summarize jobs, claims and dispatches",
+const Command status_command(Group::first_day, "status",
+                             "show the running jobs, and what needs attention",
                              {DatabaseUrl::fallback, UnderWatch::read}, declare_status);
 
 }  // namespace

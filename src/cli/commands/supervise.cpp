@@ -192,8 +192,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   const ProbeChoice probes = choose_probes(options);
 
   const ServiceManager manager;
-  const SignalWatch signals(
-      "stopping: waiting for the running probe and releasing the other claims", "stopping at once");
+  const SignalWatch signals("stopping after the current check", "stopping at once");
   Printer printer(options);
   std::optional<Metrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns, options.queue_dsns);

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stdexcept>
 
 #include <fmt/ranges.h>
@@ -204,13 +205,28 @@ int watch_queues(WatchOptions options) {
   return supervise(supervising);
 }
 
+// The help begins with the options that a first deployment may need.
+void group_advanced_options(CLI::App& app) {
+  const std::set<std::string> first_day = {
+      "URL",          "--help",        "--dsn",     "--wait",   "--yes",     "--dry-run",
+      "--max-deaths", "--max-runtime", "--metrics", "--notify", "--max-wait"};
+  for (CLI::Option* const option : app.get_options()) {
+    if (option->get_group() == app.option_defaults()->get_group() &&
+        !first_day.contains(option->get_name()))
+      option->group("Advanced");
+  }
+}
+
 const Command watch_command(
-    Group::first_day, "watch", "find the job queue and recover its jobs; needs no extension",
+    Group::first_day, "watch", "find the job queue, and requeue the jobs of dead workers",
     {DatabaseUrl::preferred, UnderWatch::direct}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<WatchOptions>();
       app.add_option("URL", options->url, "the queue's database; overrides --dsn")
           ->check(blank_fault);
       add_dsn_option(app, options->setup.database.dsn);
+      app.add_flag("--wait", options->wait, "wait for a database or queue that does not exist yet");
+      presets::add_queue_options(app, options->setup.queue);
+      add_consent_options(app, options->setup.consent);
       CLI::Option* const control =
           app.add_option("--control", options->control, "use the extension in this other database")
               ->check(blank_fault)
@@ -228,12 +244,10 @@ const Command watch_command(
                                  "function that requeues a job of that view")
                       ->check(blank_fault)
                       ->needs(view));
-      app.add_flag("--wait", options->wait, "wait for a database or queue that does not exist yet");
       app.add_flag("--allow-published", options->setup.allow_published,
                    "create tables although a publication includes them");
-      presets::add_queue_options(app, options->setup.queue);
-      add_consent_options(app, options->setup.consent);
       add_supervise_options(app, options->supervise);
+      group_advanced_options(app);
       app.footer("Example: DATABASE_URL=postgres://app@db.example.com/app ql3 watch");
       return [options] { return watch_queues(*options); };
     });

@@ -156,7 +156,7 @@ Datum confirm_promotion(FunctionCallInfo fcinfo) {
   std::string_view const method = given.text(2, "method");
   if (method != "synchronous" && method != "drained")
     throw error(sqlstate::invalid_parameter, (message_text<256>() << "unknown method " << quoted{method}).view(),
-                "The methods are synchronous and drained. See docs/4-at-most-once/dispatch.md.");
+                "The methods are synchronous and drained. See docs/4-at-most-once/failover.md.");
   std::string_view const reason = given.reason(3);
   bool const confirmed = in_session([&] {
     require_kind(operators, dispatch_kind);
@@ -227,7 +227,7 @@ std::string_view how_to_confirm(const live_lineage& live) {
   message_text<512> hint;
   hint << "Earlier commits may be missing. After ruling that out, run SELECT ql3.ql3_confirm_promotion('"
        << live.system_identifier << "', " << live.timeline
-       << ", method, reason); see docs/4-at-most-once/dispatch.md for the methods.";
+       << ", method, reason); see docs/4-at-most-once/failover.md for the methods.";
   return keep_text(hint.view());
 }
 
