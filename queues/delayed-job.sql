@@ -12,6 +12,7 @@
 -- Requeue: locked_at = NULL, locked_by = NULL
 -- Fail: locked_at = NULL, locked_by = NULL, failed_at = timezone('UTC', now()),
 -- Fail: last_error = 'worker died (deaths in a row: ' || ql3_deaths || ')'
+-- Pid: substring(locked_by FROM ' pid:(\d+)$')
 -- Type: coalesce(substring(handler FROM '(?n)^  job_class: (\S+)'),
 -- Type: substring(handler FROM '(?n)^method_name: :(\S+)'),
 -- Type: substring(handler FROM '^--- !ruby/\w+:(\S+)'))

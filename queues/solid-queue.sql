@@ -60,6 +60,15 @@ coalesce(a.listed_at, @attached_at@)
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)
 
+-- Define: names_pids
+true
+
+-- Define: live_state
+coalesce(CASE WHEN @reports_children@
+                     THEN @home@.@prefix@_child_state(a.incarnation, p.pid::integer, NULL,
+                                                      a.taken_at, a.taken_at) END,
+                i.incarnation_state)
+
 -- Define: later_columns
 , incarnation_host text, job_kind text
 

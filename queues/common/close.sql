@@ -79,7 +79,8 @@ BEGIN
              GROUP BY grantee HAVING count(DISTINCT name) = 3) AS readers,
            pg_class AS added
      WHERE added.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = @home_name@)
-       AND (added.relname IN ('@prefix@_witness_turns', '@prefix@_takers', '@prefix@_takes')
+       AND (added.relname IN ('@prefix@_witness_turns', '@prefix@_takers', '@prefix@_takes',
+                              '@prefix@_child_exits')
             OR added.oid = pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass)
   LOOP
     EXECUTE statement;

@@ -83,8 +83,22 @@ a.taken_at
 -- says nothing about a job that was taken later.
 -- Define: incarnation_columns
 a.incarnation,
-       CASE WHEN @taken_at@ > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
+       CASE WHEN @taken_at@ > i.incarnation_ended_at THEN 'lapsed' ELSE @live_state@ END,
        CASE WHEN @taken_at@ > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END
+
+-- Define: live_state
+i.incarnation_state
+
+-- Whether the source knows the PID of a job's process, or the session that took it; see children.sql.
+-- Define: names_pids
+false
+
+-- Define: names_sessions
+false
+
+-- Whether the wrapper i is alive, and has reported something that child_state must look at.
+-- Define: reports_children
+i.incarnation_reports_children AND i.incarnation_state = 'running'
 
 -- Columns after those three, each with a comma in front. A view that the application has built on
 -- can gain columns only at its end.

@@ -11,6 +11,7 @@ DROP FUNCTION IF EXISTS
   @schema@.@prefix@_incarnation_released(text),
   @schema@.@prefix@_incarnation_release(),
   @schema@.@prefix@_named_incarnations(),
+  @schema@.@prefix@_prune_children(),
   @schema@.@prefix@_incarnation_prune();
 DROP VIEW IF EXISTS @schema@.@prefix@_incarnation_states;
 DROP TABLE IF EXISTS @schema@.@prefix@_incarnations;

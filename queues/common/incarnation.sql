@@ -49,6 +49,13 @@ ALTER TABLE @schema@.@prefix@_incarnations
   ADD COLUMN IF NOT EXISTS presumed_by   text,         -- the rule
   ADD COLUMN IF NOT EXISTS forfeited     boolean NOT NULL DEFAULT false;  -- a job was requeued
 
+-- For a worker that forks; see children.sql.
+ALTER TABLE @schema@.@prefix@_incarnations
+  -- The death of one of its children may go unnoticed.
+  ADD COLUMN IF NOT EXISTS hides_children boolean NOT NULL DEFAULT false,
+  ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
+  ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
+
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
 CREATE OR REPLACE FUNCTION @schema@.@prefix@_incarnation_guard() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
@@ -83,7 +90,8 @@ SELECT id AS incarnation,
        END AS incarnation_state,
        wait_status AS incarnation_status,
        coalesce(ended_at, CASE WHEN p.is_presumed THEN presumed_at END) AS incarnation_ended_at,
-       host AS incarnation_host
+       host AS incarnation_host,
+       children_at IS NOT NULL AS incarnation_reports_children
   FROM @schema@.@prefix@_incarnations,
        LATERAL (SELECT presumed_at IS NOT NULL
                        AND (forfeited OR presumed_on = pg_catalog.pg_postmaster_start_time()))
@@ -333,6 +341,10 @@ BEGIN
   RETURN QUERY SELECT job.incarnation::text FROM @source@ AS job WHERE job.incarnation IS NOT NULL;
 END $ql3$;
 
+-- children.sql replaces this.
+CREATE OR REPLACE FUNCTION @schema@.@prefix@_prune_children() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$ BEGIN END $ql3$;
+
 -- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
 -- again if it is still alive. Nor does a lease whose role has no wrapper left. A forfeited wrapper
 -- must find its row, because it has a worker to kill.
@@ -346,6 +358,7 @@ DECLARE
         OR NOT freezes AND NOT forfeited AND renewed_at < now() - interval '2 hours'
         OR renewed_at < now() - interval '7 days');
 BEGIN
+  PERFORM @schema@.@prefix@_prune_children();
   IF old_rows = '{}' THEN
     RETURN;  -- without reading the running jobs
   END IF;

@@ -14,6 +14,8 @@ BEGIN
   RETURN @home@.@prefix@_intact(true);
 END $$;
 
+-- Include: children
+
 -- Running jobs. PostgreSQL does not track what a function's body names, so this blocks no change
 -- to the queue's tables. The planner inlines it, which a SET clause would prevent. ql3 reads it
 -- with pg_catalog as the search path.

@@ -164,7 +164,8 @@ BEGIN
     SELECT jsonb_build_object('id', job.id::text, 'run_id', job.run_id::text, 'lost_at', job.lost_at)
       FROM @source@ AS job JOIN @home@.@prefix@_incarnations AS i ON i.id = job.incarnation
      WHERE job.started_at < cutoff AND i.started_at < cutoff
-       AND job.incarnation_state = 'running' AND i.stoppable AND NOT (@stop_is_futile@)
+       AND job.incarnation_state IN ('running', 'child_missing') AND i.stoppable
+       AND NOT (@stop_is_futile@)
      ORDER BY job.started_at LIMIT 1000));
 END $$;
 
@@ -196,8 +197,8 @@ BEGIN
   result := CASE WHEN attempt.listed IS NULL THEN 'stale'
                  WHEN attempt.futile THEN 'shared'
                  WHEN worker.id IS NULL THEN 'unwrapped'
-                 WHEN attempt.holder_state IN ('exited', 'expired') THEN 'dead'
-                 WHEN attempt.holder_state <> 'running' THEN 'lapsed'
+                 WHEN attempt.holder_state IN ('exited', 'expired', 'child_exited') THEN 'dead'
+                 WHEN attempt.holder_state NOT IN ('running', 'child_missing') THEN 'lapsed'
                  WHEN NOT worker.stoppable THEN 'old_wrapper'
             END;
   IF result IS NULL AND is_automatic AND NOT @home@.@prefix@_stop_overdue() @> jsonb_build_array(

@@ -74,15 +74,16 @@ true
 
 -- Define: insert_record
 INSERT INTO @home@.@records@ AS a
-               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone)
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
 
 -- Define: new_attempt
 pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
-                change, pg_catalog.current_setting('TimeZone')
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid()
 
 -- The record of a job whose earlier writes the trigger has not seen.
 -- Define: unseen_attempt
-pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL
+pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL
 
 -- A record without holders is that of a job that ql3 has requeued, and carries its deaths into the
 -- next attempt. Any other end resets them: a recurring task keeps its key, and would otherwise fail
@@ -92,7 +93,7 @@ ON CONFLICT (id) DO UPDATE
            SET row_xmin = excluded.row_xmin, generation = excluded.generation,
                taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
                written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
-               edits = NULL, time_zone = excluded.time_zone,
+               edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
                deaths = CASE WHEN a.holders IS NULL AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
                              THEN a.deaths ELSE 0 END,
                ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
@@ -146,7 +147,7 @@ IF @batch@ OPERATOR(pg_catalog.<>) '' THEN
 -- Define: records_fit
 ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum)
           = '{id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause,
-              changed, joined_at, deaths, edits, ended_attempt, time_zone}'
+              changed, joined_at, deaths, edits, ended_attempt, time_zone, backend}'
       AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
       AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
       AND has_function_privilege(

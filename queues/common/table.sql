@@ -83,11 +83,11 @@ SELECT unnest(holders) FROM @home@.@records@
 -- which has no index of ql3's.
 -- Define: attempts
 SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, changed,
-               joined_at, deaths, taker, edits, time_zone
+               joined_at, deaths, taker, edits, time_zone, backend
           FROM @home@.@records@
         UNION ALL
         SELECT @id:j@, @keys:j@, NULL, NULL, @attached_at@, NULL, NULL, NULL, NULL, NULL, 0,
-               NULL, NULL, NULL
+               NULL, NULL, NULL, NULL
           FROM @table@ AS j
          WHERE @home@.@prefix@_may_scan() AND @running:j@
            AND NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = @id:j@)
@@ -101,6 +101,12 @@ SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, cha
 -- Define: source_columns
 id @id_type@, run_id bigint, status text, created_at timestamptz, lost_at timestamptz,
   started_at timestamptz, job_kind text, ql3_advice text
+
+-- Define: names_pids
+@has_pid@
+
+-- Define: names_sessions
+true
 
 -- Define: later_columns
 , incarnation_host text
@@ -119,7 +125,8 @@ SELECT a.id,
        CASE WHEN d.doubt IS NOT NULL THEN @home@.@prefix@_advice(d.doubt, a.changed) END,
        CASE WHEN d.doubt IS NULL THEN h.holder END,
        CASE WHEN d.doubt IS NOT NULL THEN NULL
-            WHEN h.written_at > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
+            WHEN h.written_at > i.incarnation_ended_at THEN 'lapsed'
+            ELSE coalesce(c.state, i.incarnation_state) END,
        CASE WHEN d.doubt IS NULL AND s.is_dead THEN i.incarnation_status END,
        i.incarnation_host
   FROM (@attempts@) AS a
@@ -132,8 +139,14 @@ SELECT a.id,
                     ) AS r (is_current, place)
  CROSS JOIN LATERAL (SELECT a.holders[r.place], a.written_at[r.place]) AS h (holder, written_at)
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = h.holder
+ CROSS JOIN LATERAL (SELECT CASE WHEN @reports_children@ AND cardinality(a.holders) = 1
+                                 THEN @home@.@prefix@_child_state(
+                                        h.holder, @home@.@prefix@_job_pid(a.id::text, a.keys),
+                                        CASE WHEN h.holder = a.taker THEN a.backend END,
+                                        a.taken_at, h.written_at) END) AS c (state)
  CROSS JOIN LATERAL (SELECT i.incarnation_state IN ('exited', 'expired', 'presumed')
-                            AND h.written_at <= i.incarnation_ended_at) AS s (is_dead)
+                            AND h.written_at <= i.incarnation_ended_at
+                            OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
  CROSS JOIN LATERAL (SELECT CASE
          WHEN NOT r.is_current THEN 'unseen'
          WHEN h.holder = '' THEN a.cause
@@ -205,7 +218,8 @@ ALTER TABLE @home@.@records@
   ADD COLUMN IF NOT EXISTS edits jsonb,
   -- The start of the last attempt under "ql3 run" that the application has ended.
   ADD COLUMN IF NOT EXISTS ended_attempt timestamptz,
-  ADD COLUMN IF NOT EXISTS time_zone text;  -- of the taker
+  ADD COLUMN IF NOT EXISTS time_zone text,    -- of the taker
+  ADD COLUMN IF NOT EXISTS backend integer;  -- its session
 CREATE INDEX IF NOT EXISTS @prefix@_attempts_taken_at ON @home@.@records@ (taken_at, id);
 
 -- What was recorded under another key, or another meaning of "running", is no evidence.
@@ -391,6 +405,19 @@ DECLARE
 BEGIN
   SELECT (@type@)::pg_catalog.text INTO ql3_type FROM @table@ WHERE @is_wanted_row@;
   RETURN pg_catalog.left(ql3_type, 200);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
+
+-- The PID that the job names, or NULL.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_job_pid(ql3_id text, ql3_keys text[]) RETURNS integer
+LANGUAGE plpgsql STABLE SET search_path = @search_path@ AS $$
+#variable_conflict use_column
+BEGIN
+  IF NOT @has_pid@ THEN
+    RETURN NULL;
+  END IF;
+  RETURN (SELECT nullif((@pid@)::pg_catalog.int4, 0) FROM @table@ WHERE @is_wanted_row@);
 EXCEPTION WHEN OTHERS THEN
   RETURN NULL;
 END $$;

@@ -63,6 +63,10 @@ TEST(Precedence, WrapperAgainstPod) {
                 {dead, alive, dead, unsure, unsure}});
 }
 
+TEST(Precedence, MissingChildIsNotHiddenByItsPod) {
+  expect_pairs({Sign::child_missing}, pod_signs, {{dead, unsure, unsure, unsure, unsure}});
+}
+
 TEST(Precedence, PodAgainstProcess) {
   expect_pairs(pod_signs, process_signs,
                {{dead, dead, dead, dead, dead, dead},

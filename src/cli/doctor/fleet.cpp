@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/inspect/forking_workers.hpp"
 #include "cli/oncall/query.hpp"
 
 namespace ql3::cli::doctor {
@@ -41,7 +42,7 @@ std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& 
        {"uncovered", uncovered}});
 }
 
-Wrapper wrapper_of(const nlohmann::json& row) {
+Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
   const nlohmann::json& whole = row.at("whole");
   const nlohmann::json& ended = row.at("ended_age");
   const auto is_set = [&](const char* field) {
@@ -59,7 +60,8 @@ Wrapper wrapper_of(const nlohmann::json& row) {
           .has_seen_tag = is_set("tag_seen"),
           .lease = is_set("freezes") ? number_of(row, "lease") : std::nullopt,
           .presume_after = number_of(row, "presume_after"),
-          .has_fast_rule = number_of(whole, "backend").has_value()};
+          .has_fast_rule = number_of(whole, "backend").has_value(),
+          .forking_fix = is_set("hides_children") ? inspect::forking_fix(queue) : ""};
 }
 
 }  // namespace
@@ -73,7 +75,8 @@ std::string tag_in(const std::string& name) {
 Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
   const nlohmann::json found = reader.rows(queue, fleet_query_for(reader, queue)).at(0);
   Fleet fleet;
-  for (const nlohmann::json& row : found.at("wrappers")) fleet.wrappers.push_back(wrapper_of(row));
+  for (const nlohmann::json& row : found.at("wrappers"))
+    fleet.wrappers.push_back(wrapper_of(row, queue));
   for (const nlohmann::json& row : found.at("takers")) {
     fleet.takers.push_back({text_of(row, "role"), text_of(row, "client_name"),
                             text_of(row, "address"), number_of(row, "backend").value_or(0),

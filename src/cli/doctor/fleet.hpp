@@ -25,6 +25,7 @@ struct Wrapper {
   oncall::Seconds lease;          // if it freezes its worker
   oncall::Seconds presume_after;  // with --presume-dead
   bool has_fast_rule = false;
+  std::string forking_fix = {};  // empty unless the death of a child may go unnoticed
 };
 
 struct Session {

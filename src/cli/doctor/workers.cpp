@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/inspect/forking_workers.hpp"
 #include "cli/run/tag_url.hpp"
 #include "client/worker/names.hpp"
 
@@ -87,7 +88,10 @@ class WorkerExamination {
       if (wrappers_of_host_[finding.subject] > 1) {
         finding.subject += fmt::format(":{}", entry.second->pid);
       }
-      findings_.push_back(std::move(finding));
+      findings_.push_back(finding);
+      if (entry.second->forking_fix.empty()) continue;
+      findings_.push_back({Severity::warn, "worker_forks", finding.kind, finding.subject,
+                           inspect::forking_limit, entry.second->forking_fix});
     }
     for (const UntaggedWorker& worker : untagged_) report_untagged(worker);
     for (const SupervisedFleet& queue : queues_) {

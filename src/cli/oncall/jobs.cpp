@@ -159,11 +159,13 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
 }
 
 std::optional<Suggestion> stop_suggestion(const Job& job) {
-  if (job.state != "alive" || !job.worker.tagged) return std::nullopt;
-  Suggestion stop{"If the job is stuck",
-                  "requeue",
-                  {job.kind, job.id},
-                  {"--stop-worker", "--reason", "the job is stuck"}};
+  const bool lacks_child = job.worker.facts.incarnation_state == "child_missing";
+  if (!lacks_child && (job.state != "alive" || !job.worker.tagged)) return std::nullopt;
+  Suggestion stop{
+      lacks_child ? "To recover the job" : "If the job is stuck",
+      "requeue",
+      {job.kind, job.id},
+      {"--stop-worker", "--reason", lacks_child ? "its process has ended" : "the job is stuck"}};
   if (!job.attempt.empty()) stop.options.insert(stop.options.end(), {"--attempt", job.attempt});
   return stop;
 }

@@ -80,6 +80,12 @@ void count_job_group(KindCounts& counts, JobProblems& problems, const Row& row) 
   problem.count += jobs;
   problem.check_age = std::max(problem.check_age, row.age(group_age));
   note_silent_worker(problem, worker, row[group_reason], row.number(group_now));
+  if (worker.facts.incarnation_state == "child_missing" && !problem.remedy) {
+    problem.remedy = {"to recover the job",
+                      "requeue",
+                      {kind, row[group_id]},
+                      {"--stop-worker", "--reason", "its process has ended"}};
+  }
 }
 
 void read_job_groups(Connection& connection, Overview& overview) {
@@ -312,7 +318,10 @@ Overview read_overview(Connection& connection, const OverviewOptions& options) {
   Overview overview = read_job_overview(connection, options.oldest_jobs);
   if (options.max_age) add_age_problems(overview, *options.max_age);
   QueueFacts* const facts = options.facts != nullptr ? options.facts : queue_facts();
-  if (options.counts_waiting && facts != nullptr) facts->add_waiting(overview, options.max_wait);
+  if (options.counts_waiting && facts != nullptr) {
+    facts->add_waiting(overview, options.max_wait);
+    facts->add_forking_workers(overview);
+  }
   add_crash_loops(connection, facts, overview);
   read_dispatch_problems(connection, overview);
   std::stable_sort(overview.problems.begin(), overview.problems.end(),

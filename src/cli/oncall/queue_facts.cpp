@@ -4,8 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "cli/inspect/forking_workers.hpp"
 #include "cli/inspect/job_facts.hpp"
 #include "cli/oncall/waiting_text.hpp"
+#include "client/base/text.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::oncall {
@@ -85,6 +87,23 @@ void QueueFacts::add_waiting(Overview& overview, Seconds max_wait) {
                                    failure,
                                    {{}, "doctor", {}}});
     }
+  }
+}
+
+void QueueFacts::add_forking_workers(Overview& overview) {
+  constexpr std::size_t named_max = 5;
+  for (const auto& entry : overview.kinds) {
+    const std::string& kind = entry.first;
+    with_queue(kind, [&](const presets::Queue& queue) {
+      const std::vector<std::string> names = inspect::read_forking_workers(reader_, queue);
+      for (std::size_t at = 0; at < std::min(names.size(), named_max); ++at) {
+        overview.notes.push_back(
+            fmt::format("{}: {} {}", kind, clean_text(names[at], 300), inspect::forking_limit));
+      }
+      if (names.size() <= named_max) return;
+      overview.notes.push_back(
+          fmt::format("{}: ql3 doctor lists all {} such workers", kind, names.size()));
+    });
   }
 }
 

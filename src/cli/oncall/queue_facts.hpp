@@ -20,6 +20,9 @@ class QueueFacts {
   // Counts the waiting jobs of each kind. With `max_wait`, it also adds problems.
   void add_waiting(Overview& overview, Seconds max_wait);
 
+  // Adds a note for each worker that forks, unless its jobs name their processes.
+  void add_forking_workers(Overview& overview);
+
   // Corrects the ages, and adds the queue's own worker and heartbeat. The jobs are of one kind.
   void add_to(std::span<Job> jobs);
 

@@ -56,6 +56,8 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   add_sql_option(app, "--then", "STATEMENT", table.then,
                  "runs after a requeue, for example to wake workers; the row is \"job\"");
   add_sql_option(app, "--type", "EXPRESSION", table.type, "the job's type, for display");
+  add_sql_option(app, "--pid", "COLUMN", table.pid,
+                 "the PID of the process that runs the job, for a worker that forks");
   add_sql_option(app, "--waiting", "CONDITION", table.waiting,
                  "true while a job waits for a worker; lets ql3 report jobs that are not fetched");
   add_sql_option(app, "--due", "COLUMN", table.due, "the time from which a waiting job may run");

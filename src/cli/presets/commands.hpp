@@ -25,6 +25,7 @@ struct TableRequest {
   std::optional<bool> inserter_runs;
   std::optional<std::string> waiting;
   std::optional<std::string> due;
+  std::optional<std::string> pid;
 
   bool operator==(const TableRequest&) const = default;
 };

@@ -116,7 +116,8 @@ TableOptions parse_declaration(const std::string& header) {
           .then = header_text(header, "Then"),
           .type = header_text(header, "Type"),
           .ignore_columns = header_text(header, "Ignore-columns"),
-          .inserter_runs = header_text(header, "Inserter-runs") == "yes"};
+          .inserter_runs = header_text(header, "Inserter-runs") == "yes",
+          .pid = header_text(header, "Pid")};
 }
 
 void parse_preset_header(const std::string& header, Preset& preset) {

@@ -16,9 +16,39 @@
 
 namespace ql3::cli::wrapper {
 
+namespace {
+
+// A process can end at any time, so an error only ends the list.
+std::vector<std::string> names_in(const std::string& directory, std::error_code& error) {
+  std::vector<std::string> names;
+  for (std::filesystem::directory_iterator each(directory, error), end; !error && each != end;
+       each.increment(error)) {
+    names.push_back(each->path().filename());
+  }
+  return names;
+}
+
+void add_children(const std::string& name, std::vector<ProcessEntry>& found) {
+  std::error_code error;
+  for (const std::string& thread : names_in(fmt::format("/proc/{}/task", name), error)) {
+    std::istringstream children(
+        proc_entry_file(name, fmt::format("task/{}/children", thread)).value_or(""));
+    for (std::string child; children >> child;) {
+      if (auto entry = read_proc_entry(child)) found.push_back(std::move(*entry));
+    }
+  }
+}
+
+}  // namespace
+
 std::string own_proc_entry() {
   std::error_code error;
   return std::filesystem::read_symlink("/proc/self", error);
+}
+
+std::string proc_entry_link(const std::string& name, std::string_view link) {
+  std::error_code error;
+  return std::filesystem::read_symlink(fmt::format("/proc/{}/{}", name, link), error);
 }
 
 std::optional<std::string> proc_entry_file(const std::string& name, std::string_view file) {
@@ -65,6 +95,42 @@ std::vector<ProcessEntry> descendant_proc_entries() {
     }
   }
   return found;
+}
+
+std::vector<ProcessEntry> sampled_descendant_entries() {
+  // A kernel can be built without these files.
+  if (!proc_entry_file("thread-self", "children")) return descendant_proc_entries();
+  std::vector<ProcessEntry> found;
+  add_children(own_proc_entry(), found);
+  for (std::size_t at = 0; at < found.size(); ++at) {
+    const std::string parent = found[at].name;
+    add_children(parent, found);
+  }
+  return found;
+}
+
+std::optional<int> nested_pid(const std::string& name) {
+  const std::string status = proc_entry_file(name, "status").value_or("");
+  constexpr std::string_view label = "\nNSpid:";
+  const std::size_t line = status.find(label);
+  if (line == std::string::npos) return std::nullopt;
+  std::istringstream rest(status.substr(line + label.size()));
+  const std::vector<int> pids{std::istream_iterator<int>(rest), {}};
+  return pids.size() > 1 ? std::optional(pids.back()) : std::nullopt;
+}
+
+std::optional<std::vector<std::uint64_t>> socket_inodes(const std::string& name) {
+  constexpr std::string_view prefix = "socket:[";
+  std::error_code error;
+  std::vector<std::uint64_t> inodes;
+  for (const std::string& descriptor : names_in(fmt::format("/proc/{}/fd", name), error)) {
+    const std::string target = proc_entry_link(name, "fd/" + descriptor);
+    if (target.starts_with(prefix)) {
+      inodes.push_back(std::strtoull(target.c_str() + prefix.size(), nullptr, 10));
+    }
+  }
+  if (error == std::errc::permission_denied) return std::nullopt;
+  return inodes;
 }
 
 std::optional<std::uint64_t> proc_status_number(const std::string& name, std::string_view label,

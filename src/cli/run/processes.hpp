@@ -26,11 +26,20 @@ std::optional<ProcessEntry> read_proc_entry(const std::string& name);
 std::vector<ProcessEntry> all_proc_entries();
 // Parents come before their children.
 std::vector<ProcessEntry> descendant_proc_entries();
+// The same at a cost that does not grow with the host's other processes. It may miss a process
+// whose sibling is just ending.
+std::vector<ProcessEntry> sampled_descendant_entries();
 
 // The file /proc/NAME/FILE, or nothing if it cannot be read.
 std::optional<std::string> proc_entry_file(const std::string& name, std::string_view file);
 // The first number on a line of /proc/NAME/status, such as "SigIgn".
 std::optional<std::uint64_t> proc_status_number(const std::string& name, std::string_view label,
                                                 int base = 10);
+// The target of the link /proc/NAME/LINK, or an empty string.
+std::string proc_entry_link(const std::string& name, std::string_view link);
+// The process's own PID, if it is in a PID namespace below that of /proc.
+std::optional<int> nested_pid(const std::string& name);
+// Nothing if the process hides its descriptors. One that is gone has none.
+std::optional<std::vector<std::uint64_t>> socket_inodes(const std::string& name);
 
 }  // namespace ql3::cli::wrapper

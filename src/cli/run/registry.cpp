@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "cli/run/server_response.hpp"
@@ -79,6 +80,14 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
                        usename = session_user AND datname = current_catalog AS own_login
                   FROM pg_catalog.pg_stat_activity
                  WHERE pid <> pg_catalog.pg_backend_pid() AND login IS NOT NULL OFFSET 0) AS s)";
+
+constexpr const char* own_sessions_query = R"(
+SELECT pid, (1000 * pg_catalog.date_part('epoch', pg_catalog.now() - backend_start))::bigint,
+       pg_catalog.starts_with(state, 'idle') IS TRUE
+  FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
+ WHERE application_name = $1::text AND usename = session_user AND datname = current_catalog
+   AND backend_type = 'client backend')";
 
 ConnectionOptions noting_missed_standby(ConnectionOptions options, bool& missed) {
   options.on_notice = [&missed](std::string_view /*state*/, std::string_view message) {
@@ -235,6 +244,38 @@ std::optional<Milliseconds> Registry::witness(TableGroup tables) {
     soonest = std::min(wait, soonest.value_or(wait));
   }
   return soonest;
+}
+
+bool Registry::report_children(TableGroup tables, const ChildReport& report) {
+  std::vector<std::string> ends;
+  ends.reserve(report.ended.size());
+  for (const ChildReport::End& end : report.ended) {
+    ends.push_back(fmt::format(R"({{"is_session": {}, "pid": {}, "age": {}}})", end.is_session,
+                               end.pid, end.age.count()));
+  }
+  const std::string arguments =
+      fmt::format("$1::text, {}, {}::integer[], '[{}]'::pg_catalog.jsonb", report.forks,
+                  report.alive ? fmt::format("'{{{}}}'", fmt::join(*report.alive, ",")) : "NULL",
+                  fmt::join(ends, ","));
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_children({})::text, NULL, NULL", prefix, arguments);
+  };
+  const Result result = call_each(tables, branch, false);
+  for (int row = 0; row < result.rows(); ++row) {
+    if (result.text(row, 1) == "true") return true;
+  }
+  return false;
+}
+
+std::vector<OwnSession> Registry::own_sessions() {
+  const Result result = query(own_sessions_query, {launch_.self.tag});
+  std::vector<OwnSession> found;
+  found.reserve(static_cast<std::size_t>(result.rows()));
+  for (int row = 0; row < result.rows(); ++row) {
+    found.push_back({static_cast<pid_t>(result.integer(row, 0)),
+                     Milliseconds(result.integer(row, 1)), result.boolean(row, 2)});
+  }
+  return found;
 }
 
 void Registry::record_exit(const std::string& table, const Incarnation& incarnation,

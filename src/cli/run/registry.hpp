@@ -64,6 +64,26 @@ struct TaggedSessions {
   bool lasting;               // a tagged one from the wrapper's address, older than a second
 };
 
+// A session that the worker has opened directly.
+struct OwnSession {
+  pid_t backend = 0;
+  Milliseconds age{};
+  bool is_idle = false;
+};
+
+// The arguments of incarnation_children in queues/common/children.sql.
+struct ChildReport {
+  struct End {
+    bool is_session = false;
+    pid_t pid = 0;
+    Milliseconds age{};
+  };
+
+  bool forks = false;
+  std::optional<std::vector<pid_t>> alive;
+  std::vector<End> ended;
+};
+
 // Every call is one statement without session state, can be repeated, and throws StoreError.
 // Only a durable renewal waits for a synchronous standby.
 // Thread rule: one thread at a time.
@@ -81,6 +101,9 @@ class Registry {
   std::vector<Lease::Stop> take_stops(TableGroup tables, bool stopping);
   // Checks on the late wrappers, and returns the time until the next may be presumed dead.
   std::optional<Milliseconds> witness(TableGroup tables);
+  // Returns whether one of the sources can use the ends of sessions.
+  bool report_children(TableGroup tables, const ChildReport& report);
+  std::vector<OwnSession> own_sessions();
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Whether the table has the incarnation, or a job names it. Records its exit in the first case.
   bool knows_ended(const std::string& table, const Incarnation& incarnation, int wait_status);

@@ -26,8 +26,6 @@ constexpr std::size_t durable_group_size_max = 16;
 }  // namespace
 
 void Renewer::run(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any wake;
   while (!stop.stop_requested() && !lease_.is_lost()) {
     const Clock::Time began = BootClock::now();
     warnings_.begin_round();
@@ -44,11 +42,27 @@ void Renewer::run(const std::stop_token& stop) {
       refused_since_.reset();
       lease_.finish_attempt({});
       const bool kept_session = tag_check_.keeps_session();
+      const int breaks = registry_.breaks();
       duties_.run(is_pooled_);
+      if (registry_.breaks() == breaks) pool_watch_.report(true);
       next = tag_check_.keeps_session() == kept_session ? next_round(began) : began;
     }
-    std::unique_lock lock(mutex);
-    wake.wait_for(lock, stop, next - BootClock::now(), [] { return false; });
+    wait_for_round(next, stop);
+  }
+}
+
+void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::condition_variable_any wake;
+  std::unique_lock lock(mutex);
+  const int breaks = registry_.breaks();
+  for (;;) {
+    const Clock::Time until = std::min(next, pool_watch_.next_scan().value_or(next));
+    wake.wait_for(lock, stop, until - BootClock::now(), [] { return false; });
+    if (stop.stop_requested() || until == next) return;
+    pool_watch_.scan();
+    const bool is_connected = !failure_ && registry_.breaks() == breaks;
+    if (is_connected && pool_watch_.is_urgent()) pool_watch_.report(false);
   }
 }
 

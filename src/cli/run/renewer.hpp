@@ -9,6 +9,7 @@
 #include "cli/run/duties.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/lease.hpp"
+#include "cli/run/pool_watch.hpp"
 #include "cli/run/registry.hpp"
 #include "cli/run/tag_check.hpp"
 #include "client/store_error.hpp"
@@ -24,6 +25,7 @@ class Renewer {
   bool registered() const { return !tables_.empty(); }
 
  private:
+  void wait_for_round(Clock::Time next, const std::stop_token& stop);
   Clock::Time next_round(Clock::Time began) const;
   Clock::Length retry_pause();
   void check_ability_to_freeze();
@@ -54,6 +56,7 @@ class Renewer {
   TagCheck tag_check_{launch_, registry_};
   RoundWarnings warnings_;
   Duties duties_{launch_, registry_, lease_, tables_, tag_check_, warnings_};
+  PoolWatch pool_watch_{registry_, tables_, warnings_};
 };
 
 }  // namespace ql3::cli::wrapper

@@ -21,7 +21,7 @@ inline constexpr EvidenceRank evidence_ranks[] = {
     // Containers that share a host name also share PIDs, so `process:` can match a twin. A pod's
     // status lags, and a supervising process may keep the container up. The tag is unique.
     {Sign::wrapper_exit, Verdict::not_running, "`ql3 run`",
-     "The wrapper observed the exit of the worker's process tree"},
+     "The wrapper observed the exit of the worker's process tree, or of the job's process"},
 
     // An OOM kill takes the wrapper with it, and leaves a lease that is valid for a while. The
     // restarted container usually has the same PIDs.
@@ -46,6 +46,10 @@ inline constexpr EvidenceRank evidence_ranks[] = {
     // or calls itself HOST:PORT. The lease and the pod would hide the first case indefinitely.
     {Sign::process_unseen, Verdict::unknown, "`process:`",
      "The job's process is missing under a live wrapper, and was never seen"},
+
+    // A child of Celery's prefork pool is killed. Its pod keeps running.
+    {Sign::child_missing, Verdict::unknown, "`ql3 run`",
+     "The wrapper is alive, but the process that took the job may have ended"},
 
     // During a partition, and after it if no other wrapper is left to expire the lease.
     {Sign::maybe_frozen, Verdict::unknown, "Either probe",

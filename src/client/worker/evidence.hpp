@@ -15,6 +15,7 @@ enum class Sign {
   none,
   // From the records of `ql3 run`.
   wrapper_exit,
+  child_missing,
   lease_held,
   lease_expired,
   presumed_dead,

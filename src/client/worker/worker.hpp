@@ -58,6 +58,10 @@ struct Worker {
   std::string wrapper_host;  // not `host`, because the worker's PID may be of another namespace
   Silence silence;
 
+  bool is_wrapper_running() const {
+    return incarnation_state == "running" || incarnation_state == "child_missing";
+  }
+
   // Whether its wrapper has missed a renewal, and so may have frozen it.
   bool lease_overdue() const {
     const bool never_freezes = silence.awaits == Silence::Awaits::presumption ||

@@ -118,6 +118,7 @@ nlohmann::json table_as_json(const JobTable& table) {
     stored["options"]["waiting"] = table.options.waiting;
     stored["options"]["due"] = table.options.due;
   }
+  if (!table.options.pid.empty()) stored["options"]["pid"] = table.options.pid;
   return stored;
 }
 
@@ -134,6 +135,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
     TableOptions& options = settings.table.emplace(stored["job_table"].get<JobTable>()).options;
     options.waiting = stored["job_table"]["options"].value("waiting", "");
     options.due = stored["job_table"]["options"].value("due", "");
+    options.pid = stored["job_table"]["options"].value("pid", "");
   }
   return settings;
 }

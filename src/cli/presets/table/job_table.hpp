@@ -18,6 +18,7 @@ struct TableOptions {
   bool inserter_runs = false;
   std::string waiting = {};
   std::string due = {};
+  std::string pid = {};
 
   bool operator==(const TableOptions&) const = default;
 };

@@ -196,6 +196,8 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
       {"@then_statement@", then_statement(options.then)},
       {"@waiting@", sql_or("--waiting", options.waiting, "false")},
       {"@due@", sql_or("--due", options.due, "NULL::timestamptz")},
+      {"@has_pid@", boolean(!options.pid.empty())},
+      {"@pid@", sql_or("--pid", options.pid, "NULL")},
       {"@type@", sql_or("--type", options.type, "NULL")}};
   for (const std::string_view row : {"NEW", "OLD", "j", ""}) {
     values[fmt::format("@running:{}@", row)] =

@@ -150,6 +150,7 @@ TableOptions merged_options(TableOptions options, const TableRequest& request) {
   options.inserter_runs = request.inserter_runs.value_or(options.inserter_runs);
   options.waiting = request.waiting.value_or(options.waiting);
   options.due = request.due.value_or(options.due);
+  options.pid = request.pid.value_or(options.pid);
   return options;
 }
 

@@ -143,6 +143,7 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   attempt("--fail", options.fail, planning_of("UPDATE @table@ SET @fail@ WHERE true"));
   attempt("--fail-when", options.fail_when, planning_of("SELECT FROM @table@ WHERE (@fail_when@)"));
   attempt("--type", options.type, planning_of("SELECT FROM @table@ WHERE (@type@)::text = ''"));
+  attempt("--pid", options.pid, planning_of("SELECT (@pid@)::pg_catalog.int4 FROM @table@"));
   attempt("--waiting", options.waiting, planning_of("SELECT FROM @table@ WHERE (@waiting@)"));
   attempt("--due", options.due, planning_of("SELECT FROM @table@ WHERE (@due@) <= now()"));
   const std::vector<SqlToken> then = split_sql("--then", options.then);
@@ -168,7 +169,8 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
        {std::pair("--running", options.running), std::pair("--requeue", options.requeue),
         std::pair("--fail", options.fail), std::pair("--fail-when", options.fail_when),
         std::pair("--then", options.then), std::pair("--ignore-columns", options.ignore_columns),
-        std::pair("--waiting", options.waiting), std::pair("--due", options.due)}) {
+        std::pair("--waiting", options.waiting), std::pair("--due", options.due),
+        std::pair("--pid", options.pid)}) {
     if (!value.empty()) text += fmt::format("  {} {}\n", option, value);
   }
   if (options.inserter_runs) text += "  --inserter-runs\n";

@@ -33,6 +33,12 @@ ProbeAnswer observed_wrapper_exit(const std::string& tag, std::optional<int> sta
   return incarnation_ended(reason, evidence);
 }
 
+ProbeAnswer observed_child_exit(const std::string& tag) {
+  return incarnation_ended(
+      "ql3 run observed that the job's process exited, while worker " + tag + " kept running",
+      {{"incarnation", tag}, {"ended", "child_exited"}, {"observed", true}});
+}
+
 ProbeAnswer inferred_lease_expiry(const std::string& tag) {
   const nlohmann::json evidence = {{"incarnation", tag}, {"ended", "expired"}, {"observed", false}};
   return incarnation_ended("the lease of worker " + tag +
@@ -104,6 +110,13 @@ std::optional<Evidence> incarnation_evidence(const Worker& worker) {
   const std::string& state = worker.incarnation_state;
   if (state == "exited") {
     return Evidence{Sign::wrapper_exit, observed_wrapper_exit(tag, worker.incarnation_status)};
+  }
+  if (state == "child_exited") return Evidence{Sign::wrapper_exit, observed_child_exit(tag)};
+  if (state == "child_missing") {
+    return Evidence{Sign::child_missing,
+                    no_answer("worker " + tag +
+                              " is running, but its process that took this job may have ended; "
+                              "ql3 requeue --stop-worker recovers the job safely")};
   }
   if (state == "expired") return Evidence{Sign::lease_expired, inferred_lease_expiry(tag)};
   if (state == "presumed")

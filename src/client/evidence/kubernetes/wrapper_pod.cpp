@@ -15,7 +15,7 @@ constexpr std::chrono::seconds last_renewal_margin{15};
 
 std::optional<Worker> wrapper_as_pod(const Worker& worker) {
   const std::string& state = worker.incarnation_state;
-  const bool is_open = state == "running" || state == "lapsed" || state == "presumed";
+  const bool is_open = worker.is_wrapper_running() || state == "lapsed" || state == "presumed";
   // A host name is text of the wrapper's choice, and must not pass for a label.
   if (!is_open || worker.wrapper_host.empty() ||
       worker.wrapper_host.find('=') != std::string::npos || worker.wrapper_host == worker.pod ||
@@ -38,7 +38,7 @@ std::optional<Worker> wrapper_as_pod(const Worker& worker) {
 void add_wrapper_pod(const Worker& worker, Evidence of_wrapper, Evidence& own) {
   // Wrapping never removes evidence. While the wrapper renews, no pod's end can be its own, and the
   // search has only served to record a sighting.
-  if (own.sign != Sign::none || worker.incarnation_state == "running") return;
+  if (own.sign != Sign::none || worker.is_wrapper_running()) return;
   // With --table, a dispatcher may have handed the job on, or a second worker may have taken it.
   if (of_wrapper.answer.verdict == Verdict::not_running && !worker.silence.is_sole) return;
   if (of_wrapper.sign != Sign::none || worker.pod.empty()) own = std::move(of_wrapper);

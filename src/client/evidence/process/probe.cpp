@@ -60,7 +60,7 @@ Evidence out_of_scope_evidence(const Worker& worker, ProbeAnswer answer, WorkerM
       is_seen_outliving_wrapper(worker, memory)) {
     return {Sign::process_elsewhere, std::move(answer)};
   }
-  if (worker.pid <= 0 || worker.incarnation_state != "running" ||
+  if (worker.pid <= 0 || !worker.is_wrapper_running() ||
       memory.sightings(unseen_key(worker)).empty()) {
     return {Sign::none, std::move(answer)};
   }

@@ -234,7 +234,7 @@ class ProcessCase {
     if (std::optional<ProbeAnswer> doubt = doubt_about_absence()) {
       // A twin container's worker that is placed elsewhere is expected to be missing here.
       const bool placed_elsewhere = states_other_place() || (seen_anywhere() && !seen_here());
-      const bool unseen = worker_.incarnation_state == "running" && !placed_elsewhere;
+      const bool unseen = worker_.is_wrapper_running() && !placed_elsewhere;
       return {unseen ? Sign::process_unseen : Sign::none, std::move(*doubt)};
     }
     return {seen_here() ? Sign::process_exit : Sign::process_missing, dead()};
@@ -248,7 +248,7 @@ class ProcessCase {
                       process_identity_advice));
     }
     // A wrapper that has not ended is a hint that the name does not mean what it seems to.
-    const bool wrapper_may_run = worker_.incarnation_state == "running" ||
+    const bool wrapper_may_run = worker_.is_wrapper_running() ||
                                  worker_.incarnation_state == "lapsed" ||
                                  worker_.incarnation_state == "presumed";
     if (wrapper_may_run && !seen_anywhere()) {

@@ -1,0 +1,103 @@
+#include "cli/run/children.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+
+#include <unistd.h>
+
+namespace ql3::cli::wrapper {
+
+namespace {
+
+// A process between its fork and its exec looks like a pool's child.
+constexpr auto pool_child_age_min = std::chrono::seconds(1);
+// While the database is away. The jobs of the processes beyond this become unknown.
+constexpr std::size_t child_exits_max = 4096;
+
+ProcessKey key_of(const ProcessEntry& entry) { return {std::stoi(entry.name), entry.started}; }
+
+// With hidepid, the entry of a process that has changed its user disappears too.
+bool has_ended(const ProcessKey& process) {
+  const std::optional<ProcessEntry> entry = read_proc_entry(std::to_string(process.first));
+  if (entry) return entry->ended || entry->started != process.second;
+  return kill(process.first, 0) != 0 && errno == ESRCH;
+}
+
+}  // namespace
+
+bool Children::can_see() { return own_proc_entry() == std::to_string(getpid()); }
+
+void Children::scan() {
+  const Clock::Time now = BootClock::now();
+  // The ends come first, so that the orphans that they have left are among the processes read next.
+  drop_ended();
+  const std::vector<ProcessEntry> tree = sampled_descendant_entries();
+  for (const ProcessEntry& entry : tree) {
+    if (!entry.ended && !living_.contains(key_of(entry))) adopt(entry, now);
+  }
+  for (const ProcessEntry& entry : tree) classify(entry, now);
+  confirm_exits();
+  scanned_at_ = now;
+}
+
+void Children::drop_ended() {
+  std::erase_if(living_, [&](const auto& each) {
+    if (!has_ended(each.first)) return false;
+    unconfirmed_.push_back({each.first, BootClock::now()});
+    return true;
+  });
+}
+
+void Children::adopt(const ProcessEntry& entry, Clock::Time now) {
+  Child child;
+  child.parent = std::stoi(entry.parent);
+  child.born_after = scanned_at_;
+  child.seen_since = now;
+  const auto parent = living_.lower_bound({child.parent, 0});
+  if (parent != living_.end() && parent->first.first == child.parent) {
+    child.ancestors = parent->second.ancestors;
+    child.ancestors.insert(child.parent);
+  } else {
+    // An orphan may come from any process that has just ended.
+    for (const ChildExit& exit : unconfirmed_) child.ancestors.insert(exit.process.first);
+  }
+  // A job in a sandbox, such as bubblewrap's, names a PID that means another process out here.
+  if (const auto inner = nested_pid(entry.name)) ambiguous_.insert(*inner);
+  living_.emplace(key_of(entry), std::move(child));
+}
+
+void Children::classify(const ProcessEntry& entry, Clock::Time now) {
+  const auto found = living_.find(key_of(entry));
+  if (found == living_.end() || found->second.is_pooled) return;
+  Child& child = found->second;
+  if (child.parent == getpid() || now - child.seen_since < pool_child_age_min) return;
+  child.program = proc_entry_link(entry.name, "exe");
+  const auto is_twin = [&](const auto& other) {
+    return other.first != found->first && other.second.parent == child.parent &&
+           other.second.program == child.program && !child.program.empty();
+  };
+  child.is_pooled = entry.forked || std::ranges::any_of(living_, is_twin);
+  forks_ = forks_ || child.is_pooled;
+}
+
+// An exit waits for one more scan, because a scan can miss an orphan that is being moved.
+void Children::confirm_exits() {
+  std::set<pid_t> survived;
+  for (const auto& [key, child] : living_) {
+    survived.insert(child.ancestors.begin(), child.ancestors.end());
+  }
+  // Resque forks for each job, and that process carries on if its parent is killed.
+  std::erase_if(unconfirmed_, [&](const ChildExit& exit) {
+    if (exit.seen_at > previous_scan_end_ || survived.contains(exit.process.first)) return false;
+    if (!ambiguous_.contains(exit.process.first)) exits_.push_back(exit);
+    return true;
+  });
+  previous_scan_end_ = BootClock::now();
+  for (std::vector<ChildExit>* const list : {&unconfirmed_, &exits_}) {
+    if (list->size() > child_exits_max) list->erase(list->begin(), list->end() - child_exits_max);
+  }
+}
+
+}  // namespace ql3::cli::wrapper

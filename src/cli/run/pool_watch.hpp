@@ -1,0 +1,48 @@
+// Tells the database which processes of a forking worker have ended; see
+// queues/common/children.sql.
+#pragma once
+
+#include "cli/run/children.hpp"
+#include "cli/run/registrations.hpp"
+#include "cli/run/registry.hpp"
+#include "cli/run/round_warnings.hpp"
+#include "cli/run/session_owners.hpp"
+
+namespace ql3::cli::wrapper {
+
+class PoolWatch {
+ public:
+  PoolWatch(Registry& registry, Registrations& tables, RoundWarnings& warnings)
+      : registry_(registry), tables_(tables), warnings_(warnings) {}
+
+  // Nothing if the tree cannot be seen.
+  std::optional<Clock::Time> next_scan() const;
+  // Reads only /proc.
+  void scan();
+
+  // Whether the last scan has found something that should not wait for the next renewal.
+  bool is_urgent() const;
+  // Sends nothing for a worker that is a single process. Failures are warnings.
+  void report(bool follows_renewal);
+
+ private:
+  void compare_sessions();
+  ChildReport current_report() const;
+  void send();
+
+  Registry& registry_;
+  Registrations& tables_;
+  RoundWarnings& warnings_;
+  const bool can_see_ = Children::can_see();
+  Children children_;
+  SessionOwners owners_;
+  Clock::Time scan_at_ = {};
+  Clock::Time reported_at_ = {};
+  bool has_reported_pool_ = false;
+  bool tracks_sessions_ = false;  // some source records the session that took a job
+  bool may_look_early_ = true;
+  int early_looks_ = 0;
+  int breaks_ = 0;
+};
+
+}  // namespace ql3::cli::wrapper

@@ -1,0 +1,132 @@
+"""A child of a forking pool dies while its parent and its wrapper live."""
+
+import signal
+import sys
+from pathlib import Path
+
+from suite import PROGRAM, only, scenario, send, until
+from suite.site import Worker
+from wrapped_queue import INSTALLED
+
+POOL = Path(__file__).parents[1] / "suite/pool_worker.py"
+WRAPPER = (PROGRAM, "--log-level", "debug", "run", "--no-freeze", "--lease", "12s", "--")
+BOTH_SESSIONS = "sessions of the worker's processes: 2"
+FORKS = "pool_worker.py needs the queue's statements"
+
+
+def start_pool(site, children, **environment):
+    source = site.source
+    take = source.take.replace("SET status = 'running',", "SET status = 'running', pid = %(pid)s,") if has_pid_column(site) else source.take
+    pool = site.start(*WRAPPER, sys.executable, POOL, str(children), take, source.name_of,
+                      source.finish, kind=Worker, WORKER="pool", **environment)
+    until(lambda: site.incarnation(pool, "hides_children OR children IS NOT NULL"), "the wrapper to see the pool")
+    return pool
+
+
+def start_celery(site, *jobs, **environment):
+    celery = INSTALLED / "celery/worker"
+    site.execute(celery, "add", *site.add(*jobs))
+    return site.start(*WRAPPER, celery, "work", kind=Worker, WORKER="celery", **environment)
+
+
+def has_pid_column(site):
+    return site.db.value("SELECT count(*) FROM pg_attribute WHERE attrelid = to_regclass('tasks') AND attname = 'pid'") == 1
+
+
+def supervise_with_pids(site):
+    if site.kind != "tasks":
+        return site.supervise()
+    site.sql("ALTER TABLE tasks ADD pid integer")
+    return site.supervise(attach=("--pid", "pid"))
+
+
+def pid_of(site, job):
+    until(lambda: site.starts(job), f"{job} to start")
+    return int(site.starts(job)[-1].partition("/")[2])
+
+
+def lines_of(site, name):
+    path = site.folder / name
+    return len(path.read_text().split()) if path.exists() else 0
+
+
+@scenario(only("tasks", "solid_queue", because=FORKS + ", and a job that names its PID"), ci=["tasks", "solid_queue"])
+def named_child_is_recovered(site):
+    supervise_with_pids(site)
+    site.add("lost", "kept")
+    pool = start_pool(site, 2)
+    victim, _ = pid_of(site, "lost"), pid_of(site, "kept")
+    until(lambda: site.incarnation(pool, f"{victim} = ANY (children)"), "the wrapper to see the child")
+    send([victim], signal.SIGKILL)
+    until(lambda: len(site.starts("lost")) == 2, "the job to run again")
+    site.supervisor.expect("the job's process exited")
+    site.same(len(site.starts("kept")), 1, "the job of the other child runs once")
+    site.ok("child processes" not in site.ql3("doctor", codes=None), "doctor states no limit")
+
+
+@scenario(only("tasks", because="only --table records the session that took a job"))
+def unnamed_child_needs_attention(site):
+    site.supervise()
+    site.add("lost", "kept")
+    pool = start_pool(site, 2)
+    victim, _ = pid_of(site, "lost"), pid_of(site, "kept")
+    pool.expect(BOTH_SESSIONS)
+    send([victim], signal.SIGKILL)
+    until(lambda: site.listed("lost", "incarnation_state") == ("child_missing",), "the source to doubt the job")
+    until(lambda: "1 unknown job" in site.ql3("status"), "the job to be unknown")
+    site.has(site.ql3("status", "--check", codes=(1,)), "--stop-worker", "status suggests a stop")
+    site.same((site.listed("kept", "incarnation_state"), site.state("lost")), (("running",), "running"),
+              "the other job stays alive, and nothing is requeued")
+    site.same(site.stop_worker("lost", "0s").wait(90), 0, "the stop succeeds")
+    site.await_state("lost", "waiting")
+
+
+@scenario(only("tasks", "solid_queue", because=FORKS + ", and a source that uses the wrapper's reports"))
+def recycling_is_no_alarm(site):
+    site.supervise()
+    site.add("long")
+    start_pool(site, 3, RECYCLE="1")
+    states = set()
+
+    def has_recycled():
+        has_reports = site.db.value(f"SELECT count(*) >= 4 FROM {site.own('child_exits')}")
+        states.add(site.listed("long", "incarnation_state"))
+        return has_reports and lines_of(site, "recycled") >= 6 and lines_of(site, "subprocesses") >= 3
+
+    pid_of(site, "long")
+    until(has_recycled, "the wrapper to report that idle children and subprocesses have ended")
+    site.same((states, len(site.starts("long"))), ({("running",)}, 1), "the job stays alive")
+
+
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"))
+def limit_of_pools_is_stated(site):
+    site.supervise()
+    pool = start_pool(site, 2)
+    for command in ("status", "doctor"):
+        site.has(site.ql3(command, codes=(0,)), "the job of a child that dies may still be shown as alive", f"{command} states the limit")
+    site.has(site.ql3("status"), f":{pool.pid} runs child processes", "status names the worker")
+
+
+@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))
+def celery_child_with_pid(site):
+    supervise_with_pids(site)
+    pool = start_celery(site, "lost", "kept", NAMES_PID="1")
+    victim, _ = pid_of(site, "lost"), pid_of(site, "kept")
+    until(lambda: site.incarnation(pool, f"{victim} = ANY (children)"), "the wrapper to see the pool")
+    send([victim], signal.SIGKILL)
+    site.await_state("lost", "waiting")
+    site.finish("kept")
+    site.same((len(site.starts("kept")), pool.poll()), (1, None), "only the killed child's job is requeued, and the worker keeps running")
+
+
+@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))
+def celery_child_without_pid(site):
+    site.supervise()
+    pool = start_celery(site, "lost", "kept")
+    victim, _ = pid_of(site, "lost"), pid_of(site, "kept")
+    pool.expect(BOTH_SESSIONS)
+    send([victim], signal.SIGKILL)
+    until(lambda: site.listed("lost", "incarnation_state") == ("child_missing",), "the source to doubt the job")
+    until(lambda: "1 unknown job" in site.ql3("status"), "the job to be unknown")
+    site.same((site.listed("lost", "incarnation_state"), site.listed("kept", "incarnation_state")), (("child_missing",), ("running",)),
+              "only the killed child's job needs attention")

@@ -1,0 +1,76 @@
+"""pool_worker.py CHILDREN TAKE NAME_OF FINISH: sql_worker.py as a forking pool, whose parent replaces a child that ends.
+
+A job's file gets "WORKER/PID". With $RECYCLE, the pool does everything that resembles a death without being one: idle children
+exit, and a job closes its connection and runs a subprocess that has a connection of its own.
+"""
+
+import contextlib
+import os
+import socket
+import sys
+import time
+
+import psycopg2
+
+children, take, name_of, finish = sys.argv[1:]
+RECYCLES = "RECYCLE" in os.environ
+
+
+def connect():
+    connection = psycopg2.connect(os.environ["DATABASE_URL"])
+    connection.autocommit = True
+    return connection
+
+
+def append(name, line):
+    with open(name, "a", encoding="ascii") as file:
+        file.write(line + "\n")
+
+
+def run_subprocess():
+    if os.fork() == 0:
+        with contextlib.closing(connect()):
+            time.sleep(2.5)
+            os._exit(0)
+    os.wait()
+    append("subprocesses", "ended")
+
+
+def run(name, connection):
+    append(name, f"{os.environ['WORKER']}/{os.getpid()}")
+    if RECYCLES:
+        time.sleep(3)
+        connection.close()
+    while not os.path.exists(f"{name}.finish"):
+        if RECYCLES:
+            run_subprocess()
+        time.sleep(0.1)
+
+
+def child():
+    connection, host, born = connect(), socket.gethostname(), time.monotonic()
+    while not (RECYCLES and time.monotonic() > born + 3):
+        cursor = connection.cursor()
+        cursor.execute(take, {"count": 1, "name": host, "host": host, "pid": os.getpid()})
+        for (job,) in cursor.fetchall():
+            cursor.execute(name_of, {"id": job})
+            run(cursor.fetchone()[0], connection)
+            connection = connect() if connection.closed else connection
+            connection.cursor().execute(finish, {"ids": [job]})
+        time.sleep(0.2)
+    append("recycled", "ended")
+
+
+def spawn():
+    if os.fork() == 0:
+        try:
+            child()
+        finally:
+            os._exit(0)
+
+
+for _ in range(int(children)):
+    spawn()
+while True:
+    os.wait()
+    spawn()
