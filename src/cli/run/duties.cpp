@@ -72,7 +72,12 @@ void Duties::follow_up(bool is_pooled) {
       registered_in.push_back(registration.table);
     }
     if (lease_.is_tagged_session_awaited()) {
-      lease_.report_tagged_session(registry_.sessions().tagged);
+      // Behind a pooler that replaces the name, only its jobs show a worker that is draining.
+      const auto names_worker = [this](const IncarnationTable& table) {
+        return table.reads_names && registry_.has_job(table.name);
+      };
+      lease_.report_tagged_session(registry_.sessions().tagged ||
+                                   std::ranges::any_of(registered_in, names_worker));
     }
     tag_check_.run(registered_in, is_pooled);
   } catch (const StoreError& error) {

@@ -45,7 +45,10 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        EXISTS (SELECT FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_witness')::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner),
-       c.reltuples > 10000, {}
+       c.reltuples > 10000, {},
+       EXISTS (SELECT FROM pg_catalog.pg_proc
+                WHERE proname = (pg_catalog.left(c.relname::text, -13) || '_tag_in')::name
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
@@ -76,7 +79,8 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
                           AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
                           AND backend_start < pg_catalog.now() - interval '1 second') IS TRUE
   FROM pg_catalog.set_config('role', 'none', true) AS login,
-       LATERAL (SELECT *, pg_catalog.starts_with(application_name, $1::text) AS tagged,
+       LATERAL (SELECT *, pg_catalog.starts_with(application_name, $1::text)
+                          OR application_name = 'Supavisor - ' || $1::text AS tagged,
                        usename = session_user AND datname = current_catalog AS own_login
                   FROM pg_catalog.pg_stat_activity
                  WHERE pid <> pg_catalog.pg_backend_pid() AND login IS NOT NULL OFFSET 0) AS s)";
@@ -156,7 +160,8 @@ std::vector<IncarnationTable> Registry::tables() {
     const std::int64_t oid = result.integer(row, 2);
     if (result.boolean(row, 1)) trusted_.insert(oid);
     found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
-                     result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5)});
+                     result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
+                     result.boolean(row, 7)});
     seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
   return found;
@@ -170,11 +175,13 @@ Route Registry::enroll(const std::string& table, const Incarnation& incarnation)
   const Result result = call(
       table,
       "register($1::text, $2::interval, $3::text, $4::integer, $5::interval, pooled OR renamed),"
-      " pooled, renamed FROM (SELECT source <> 'client' AS pooled,"
+      " pooled, renamed, prefixed FROM (SELECT source <> 'client' AS pooled,"
+      " pg_catalog.starts_with(setting, 'Supavisor - ') AS prefixed,"
       " NOT pg_catalog.starts_with(setting, $6::text) AS renamed"
       " FROM pg_catalog.pg_settings WHERE name = 'application_name') AS own",
       {incarnation.tag, interval_parameter(launch_.lease), incarnation.host,
        std::to_string(incarnation.pid), age_parameter(incarnation), name});
+  if (result.boolean(0, 3)) return Route::prefixed;
   if (result.boolean(0, 2)) return Route::renamed;
   return result.boolean(0, 1) ? Route::pooled : Route::direct;
 }

@@ -23,6 +23,7 @@ struct IncarnationTable {
   bool has_stops = false;    // false for a preset of release 1.1.0
   bool can_presume = false;  // false for one of 1.2.0 too, and for a custom source
   bool is_crowded = false;   // it has far more rows than wrappers leave between two prunings
+  bool reads_names = false;  // its source finds QL3_WORKER in the job's row, and needs no tag
 };
 
 // Tables that are served in one transaction.
@@ -50,7 +51,8 @@ struct Renewal {
 enum class Route {
   direct,
   pooled,
-  renamed  // through a pooler that replaces application_name, as Supavisor does
+  prefixed,  // through Supavisor in session mode, which passes the name on
+  renamed    // through a pooler that replaces application_name, as its transaction mode does
 };
 
 // Which sessions exist.

@@ -203,11 +203,12 @@ void Renewer::enroll(const IncarnationTable& table) {
   publish();
   log::write(warnings_.had_any() ? log::Rank::info : log::Rank::debug,
              fmt::format("registered as {} in {}", launch_.self.tag, table.name));
-  if (route == Route::renamed) {
+  if (route == Route::renamed && !table.reads_names) {
     warnings_.warn(
         "connected through a pooler that replaces application_name: a worker that also uses it "
-        "is unprotected; give the worker a direct connection");
-  } else if (route == Route::pooled && !launch_.trust_pooler) {
+        "is unprotected; give the worker a direct connection, or put QL3_WORKER in its name and "
+        "attach with --no-trigger or --worker");
+  } else if (route == Route::pooled && !launch_.trust_pooler && !table.reads_names) {
     warnings_.warn(
         "connected through a pooler: jobs are protected only with application_name_add_host = 1 "
         "in PgBouncer, or with --trust-pooler");
