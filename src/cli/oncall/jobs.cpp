@@ -106,7 +106,7 @@ std::string summary_of(const Job& job) {
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "supervisors skip it until an operator releases or requeues it"}};
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
-  const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run holds");
+  const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run ");
   if (job.state == "dead" && !presumption_rule(job.reason).empty()) {
     return fmt::format(
         "Job {} is presumed dead: its worker has gone silent, and the job has not been requeued "

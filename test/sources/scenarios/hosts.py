@@ -107,7 +107,8 @@ def after_a_check(site):
     site.await_state("marker", "waiting")
 
 
-@scenario(lambda source, _: "its client ID names the host, as without the wrapper" if source.kind == "river" else None)
+@scenario(lambda source, _: "its own name for the worker is the host's, as without the wrapper"
+          if source.kind in ("oban", "river", "solid_queue") else None)
 def pod_shares_the_name_of_a_host(site):
     cluster = Cluster(site, "web-0")
     worker = in_pod(site, "web-0")

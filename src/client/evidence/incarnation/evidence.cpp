@@ -123,7 +123,7 @@ std::optional<Evidence> incarnation_evidence(const Worker& worker) {
     return Evidence{Sign::presumed_dead, presumed_death(tag, worker.silence)};
   if (state == "running") {
     return Evidence{Sign::lease_held,
-                    {Verdict::running, Why::none, "ql3 run holds the lease of worker " + tag, {}}};
+                    {Verdict::running, Why::none, "ql3 run still reports for worker " + tag, {}}};
   }
   // Both conditions can end by themselves, so neither may lead to parking the job.
   if (state == "lapsed") {
