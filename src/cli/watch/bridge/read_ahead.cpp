@@ -18,9 +18,14 @@ constexpr Clock::Length row_age_max = std::chrono::seconds(1);
 constexpr Clock::Length quick_fetch = std::chrono::milliseconds(400);
 
 // An index on lost_at and id is searched for every pair from the two arrays, so they are kept
-// short.
-std::string select_named_jobs(const Source& source, std::span<const std::string> ids,
-                              std::span<const std::string> lost_ats) {
+// short. The records of --table have an index on id alone, and their source is slow to plan.
+std::string named_jobs(const Source& source, std::span<const std::string> ids,
+                       std::span<const std::string> lost_ats) {
+  if (source.has_holders) {
+    return source.jobs_where(
+        fmt::format("s.id = ANY ({}::{}[]) AND (s.lost_at = ANY ({}::timestamptz[])) IS TRUE",
+                    array_literal(ids), source.types.at("id"), array_literal(lost_ats)));
+  }
   std::string parts;
   do {
     const std::size_t size = std::min(ids.size(), claim_size_max);
@@ -32,8 +37,7 @@ std::string select_named_jobs(const Source& source, std::span<const std::string>
     ids = ids.subspan(size);
     lost_ats = lost_ats.subspan(size);
   } while (!ids.empty());
-  // If Citus sent to_json() to the shards, the keys would come back as f1, f2 and so on.
-  return fmt::format("WITH job AS MATERIALIZED ({}) SELECT id, to_json(job) FROM job", parts);
+  return parts;
 }
 
 void append_json_element(std::string& list, std::string_view element) {
@@ -69,7 +73,10 @@ void ReadAhead::fetch(const Source& source, std::vector<std::string> ids,
     lost_ats.push_back(job.lost_at);
   }
   fetched_ = BootClock::now();
-  const Result found = query(select_named_jobs(source, ids, lost_ats));
+  // If Citus sent to_json() to the shards, the keys would come back as f1, f2 and so on.
+  const Result found =
+      query(fmt::format("WITH job AS MATERIALIZED ({}) SELECT id, to_json(job) FROM job",
+                        named_jobs(source, ids, lost_ats)));
   for (int row = 0; row < found.rows(); ++row) {
     append_json_element(rows[std::string(found.text(row, 0))].json, found.text(row, 1));
   }
