@@ -12,11 +12,16 @@ HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS queue, NULL::jsonb AS meta)
 EXISTS (SELECT FROM @table@
          WHERE state IN ('executing', 'completed', 'available', 'retryable', 'scheduled',
                          'discarded', 'cancelled')
-           AND queue = w.queue AND attempted_at IS NOT NULL
+           AND queue @of_queue@ AND attempted_at IS NOT NULL
            AND attempted_at AT TIME ZONE 'UTC' > @since@)
-OR EXISTS (SELECT FROM (SELECT NULL::bigint AS job_id, NULL::timestamptz AS taken_at) AS none,
-                       LATERAL (SELECT job_id FROM @optional_records@ AS r WHERE taken_at > @since@) AS a
-            WHERE NOT EXISTS (SELECT FROM @table@ WHERE id = a.job_id))
+
+-- A paused producer sends no query, like one that no node has started. A leader renews its lease
+-- in oban_peers every 15 s, which at least shows that Oban runs.
+-- Section: hidden_pause
+CASE WHEN NOT EXISTS (SELECT FROM @optional:oban_producers@ AS p)
+     THEN (SELECT EXISTS (SELECT FROM @optional:oban_peers@ AS p
+                           WHERE expires_at > now() AT TIME ZONE 'UTC')
+             FROM (SELECT NULL::timestamp AS expires_at) AS none) END
 
 -- Section: unfinished
 SELECT id::text FROM @table@

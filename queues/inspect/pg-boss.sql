@@ -20,11 +20,11 @@ LATERAL (
 
 -- Section: taken
 EXISTS (SELECT FROM @table@
-         WHERE state IN ('retry', 'active', 'completed', 'cancelled', 'failed') AND name = w.queue
+         WHERE state IN ('retry', 'active', 'completed', 'cancelled', 'failed') AND name @of_queue@
            AND started_on > @since@ AND num_nonnulls(started_on) > 0)
 OR EXISTS (SELECT FROM (SELECT NULL::text AS queue, NULL::timestamptz AS started_on) AS none,
                        LATERAL (SELECT FROM @optional_records@ AS a
-                                 WHERE queue = w.queue AND started_on > @since@) AS recorded)
+                                 WHERE queue @of_queue@ AND started_on > @since@) AS recorded)
 
 -- Section: running
 SELECT r.* FROM (SELECT NULL::timestamptz AS heartbeat_on) AS in_older_releases,

@@ -14,14 +14,13 @@ SELECT queue_name::text, count(*),
  WHERE status = 'todo' AND (scheduled_at IS NULL OR scheduled_at <= now())
  GROUP BY queue_name
 
--- With delete_jobs, only ql3's record remains, and it does not name the queue.
 -- Section: taken
 EXISTS (SELECT FROM (SELECT NULL::bigint AS job_id, NULL::timestamptz AS taken_at) AS none,
                     LATERAL (SELECT job_id FROM @optional_records@ AS r WHERE taken_at > @since@) AS a
-         WHERE coalesce((SELECT queue_name = w.queue FROM @table@ WHERE id = a.job_id), true))
+         WHERE (SELECT queue_name @of_queue@ FROM @table@ WHERE id = a.job_id))
 OR EXISTS (SELECT FROM (SELECT * FROM @schema@.procrastinate_events ORDER BY id DESC LIMIT 200000) AS e
             WHERE type = 'started' AND at > @since@
-              AND (SELECT queue_name = w.queue FROM @table@ WHERE id = e.job_id))
+              AND (SELECT queue_name @of_queue@ FROM @table@ WHERE id = e.job_id))
 
 -- Section: running
 SELECT id::text,

@@ -9,11 +9,11 @@ HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS 
 
 -- Section: taken
 EXISTS (SELECT FROM @table@
-         WHERE state IN ('running', 'available', 'retryable', 'scheduled') AND queue = w.queue
+         WHERE state IN ('running', 'available', 'retryable', 'scheduled') AND queue @of_queue@
            AND attempted_at > @since@ AND finalized_at IS NULL)
 OR EXISTS (SELECT FROM @table@
             WHERE state IN ('completed', 'cancelled', 'discarded') AND finalized_at > @since@
-              AND queue = w.queue AND attempted_at > @since@)
+              AND queue @of_queue@ AND attempted_at > @since@)
 
 -- Section: unfinished
 SELECT id::text FROM @table@ WHERE id = ANY (@ids@::bigint[]) AND finalized_at IS NULL

@@ -18,17 +18,13 @@ HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS queue_name) AS none,
                                LATERAL (SELECT FROM @optional:solid_queue_pauses@ AS p
                                          WHERE queue_name = j.queue_name) AS paused)
 
--- If finished jobs are not preserved, a take in any queue counts.
 -- Section: taken
 EXISTS (SELECT FROM @table@ AS c JOIN @schema@.solid_queue_jobs AS j ON j.id = c.job_id
-         WHERE j.queue_name = w.queue AND c.created_at > @since@ AT TIME ZONE 'UTC' + @offset@)
-OR (SELECT coalesce(
-      (SELECT finished_at FROM @schema@.solid_queue_jobs
-        WHERE queue_name = w.queue AND finished_at IS NOT NULL ORDER BY finished_at DESC LIMIT 1)
-        > @since@ AT TIME ZONE 'UTC' + @offset@,
-      NOT EXISTS (SELECT FROM @schema@.solid_queue_jobs WHERE finished_at IS NOT NULL)
-        AND EXISTS (SELECT FROM @optional_records@ AS a WHERE taken_at > @since@))
-      FROM (SELECT NULL::timestamp AS finished_at, NULL::timestamptz AS taken_at) AS none)
+         WHERE j.queue_name @of_queue@ AND c.created_at > @since@ AT TIME ZONE 'UTC' + @offset@)
+OR (SELECT (SELECT finished_at FROM @schema@.solid_queue_jobs
+             WHERE queue_name @of_queue@ AND finished_at IS NOT NULL
+             ORDER BY finished_at DESC LIMIT 1) > @since@ AT TIME ZONE 'UTC' + @offset@
+      FROM (SELECT NULL::timestamp AS finished_at) AS none)
 
 -- Section: taker
 (SELECT hostname || ':' || pid FROM @schema@.solid_queue_processes WHERE id::text = t.worker)

@@ -11,10 +11,18 @@ namespace ql3::cli::inspect {
 namespace {
 
 // A session notes a take only every 2 s; see queues/common/takers.sql.
-constexpr const char* noted_take_condition =
-    "coalesce(to_timestamp(pg_sequence_last_value(pg_get_serial_sequence("
-    "'@home@.@prefix@_takers', 'last_take')::regclass) + 3) > @since@, false)";
+constexpr const char* noted_take_time =
+    "to_timestamp(pg_sequence_last_value(pg_get_serial_sequence("
+    "'@home@.@prefix@_takers', 'last_take')::regclass) + 3)";
 
+constexpr const char* latest_take_query = R"(
+SELECT latest.at > @since@ AS is_recent,
+       CASE WHEN latest.at > @since@ THEN ({1}) IS NOT TRUE END AS is_deleted
+  FROM (SELECT greatest({0}, (SELECT taken_at FROM @optional_records@ AS a
+                               ORDER BY 1 DESC NULLS LAST LIMIT 1))
+          FROM (SELECT NULL::timestamptz AS taken_at) AS none OFFSET 0) AS latest (at))";
+
+// This is longer than pg-boss's default polling interval.
 constexpr std::chrono::milliseconds second_look_pause{2500};
 
 bool has_waiting_rule(const presets::Queue& queue) {
@@ -33,6 +41,44 @@ void count_due_jobs(QueueReader& reader, const presets::Queue& queue, const std:
     waiting.all.oldest_wait = std::max(waiting.all.oldest_wait, group.oldest_wait);
     if (row.at("is_stalled") == true) waiting.stalled.push_back(group);
   }
+}
+
+// A queue that deletes its finished jobs keeps no trace of a take, but its backlog changes.
+void drop_moving_queues(QueueReader& reader, const presets::Queue& queue, const std::string& query,
+                        const watch::ScriptValues& values, Waiting& waiting) {
+  std::this_thread::sleep_for(second_look_pause);
+  Waiting later;
+  count_due_jobs(reader, queue, query, values, later);
+  std::erase_if(waiting.stalled, [&](const WaitingGroup& group) {
+    const auto now = std::ranges::find(later.stalled, group.name, &WaitingGroup::name);
+    return now == later.stalled.end() || now->jobs < group.jobs ||
+           now->oldest_wait <= group.oldest_wait;
+  });
+}
+
+struct LatestTake {
+  bool is_recent = false;
+  bool is_deleted = false;  // the queue's tables show no take from that time
+};
+
+// ql3's own notes and records know when a job was last taken, but not from which queue.
+LatestTake read_latest_take(QueueReader& reader, const presets::Queue& queue, std::string taken,
+                            const watch::ScriptValues& values) {
+  presets::replace_in_template(taken, "@of_queue@", "IS NOT NULL");
+  // The margin covers the rounding of the notes, and the clock of a worker.
+  presets::replace_in_template(taken, "@since@", "(latest.at - interval '10 s')");
+  const nlohmann::json row =
+      reader.rows(queue, fmt::format(latest_take_query, noted_take_time, taken), values).at(0);
+  return {row.at("is_recent") == true, row.at("is_deleted") == true};
+}
+
+void read_hidden_pause(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
+  const std::string condition = QueueReader::section(queue, "hidden_pause");
+  if (condition.empty()) return;
+  const nlohmann::json is_running =
+      reader.rows(queue, fmt::format("SELECT {} AS is_running", condition)).at(0).at("is_running");
+  waiting.hides_pauses = !is_running.is_null();
+  if (is_running == true) waiting.doubt = StallDoubt::hidden_pause;
 }
 
 WaitingGroup read_stranded(QueueReader& reader, const presets::Queue& queue,
@@ -63,25 +109,25 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   waiting.is_defined = has_waiting_rule(queue);
   if (!waiting.is_defined) return waiting;
 
-  std::string taken = max_wait ? QueueReader::section(queue, "taken") : "true";
-  const bool notes_takes = max_wait && reader.has_table(queue, "takers");
-  const bool needs_notes = presets::replace_in_template(
-      taken, "@noted_take@", notes_takes ? noted_take_condition : "false");
+  const std::string taken = max_wait ? QueueReader::section(queue, "taken") : "true";
+  const bool has_notes = max_wait && reader.has_table(queue, "takers");
+  std::string taken_here = taken;
+  const bool has_names = presets::replace_in_template(taken_here, "@of_queue@", "= w.queue");
+  presets::replace_in_template(
+      taken_here, "@noted_take@",
+      has_notes ? fmt::format("coalesce({} > @since@, false)", noted_take_time) : "false");
   const std::string query = fmt::format(
       "SELECT queue, jobs, {} AS wait, CASE WHEN due < @since@ THEN ({}) IS NOT TRUE END"
       " AS is_stalled FROM ({}) AS w (queue, jobs, due) WHERE jobs > 0 ORDER BY due",
-      seconds_since("due"), taken, QueueReader::section(queue, "waiting"));
+      seconds_since("due"), taken_here, QueueReader::section(queue, "waiting"));
   count_due_jobs(reader, queue, query, values, waiting);
+  if (waiting.stalled.empty()) return waiting;
 
-  // A queue that deletes its finished jobs keeps no trace of a take, unless the trigger notes it.
-  if (needs_notes && !notes_takes && !waiting.stalled.empty()) {
-    std::this_thread::sleep_for(second_look_pause);
-    Waiting later;
-    count_due_jobs(reader, queue, query, values, later);
-    const bool has_moved =
-        later.all.jobs < waiting.all.jobs || later.all.oldest_wait <= waiting.all.oldest_wait;
-    if (has_moved || later.stalled.empty()) waiting.stalled.clear();
-  }
+  LatestTake latest;
+  if (has_notes && has_names) latest = read_latest_take(reader, queue, taken, values);
+  if (!has_notes || latest.is_recent) drop_moving_queues(reader, queue, query, values, waiting);
+  if (latest.is_deleted) waiting.doubt = StallDoubt::deleted_jobs;
+  read_hidden_pause(reader, queue, waiting);
   return waiting;
 }
 

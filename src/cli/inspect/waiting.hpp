@@ -10,6 +10,13 @@
 
 namespace ql3::cli::inspect {
 
+// Why a queue that looks stalled may not be.
+enum class StallDoubt : std::uint8_t {
+  none,
+  deleted_jobs,  // a job was taken and has been deleted, so its queue is not known
+  hidden_pause,  // the library is running, and does not store its pauses
+};
+
 struct WaitingGroup {
   std::string name;  // of a queue within the kind, or of the oldest job; may be empty
   std::int64_t jobs = 0;
@@ -22,6 +29,8 @@ struct Waiting {
   WaitingGroup all;
   // The queues in which a job has waited for the limit, and none was taken in that time.
   std::vector<WaitingGroup> stalled;
+  StallDoubt doubt = StallDoubt::none;
+  bool hides_pauses = false;
   // Requeued jobs that have not started again within the limit, although they do not wait in line.
   WaitingGroup stranded;
 };

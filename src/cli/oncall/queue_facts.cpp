@@ -65,6 +65,11 @@ void QueueFacts::add_waiting(Overview& overview, Seconds max_wait) {
       }
       if (counted.waiting.is_defined) counts.waiting = counted.waiting.all;
       for (const WaitingFault& fault : faults_of(queue, counted.waiting)) {
+        if (fault.doubt == inspect::StallDoubt::deleted_jobs) {
+          overview.notes.push_back(
+              fmt::format("{}, queue \"{}\": {}", kind, fault.group.name, fault.reason));
+          continue;
+        }
         overview.problems.push_back({.scope = Problem::Scope::system,
                                      .kind = kind,
                                      .state = fault.state,

@@ -11,6 +11,7 @@ struct WaitingFault {
   std::string title;
   std::string reason;
   std::string fix;
+  inspect::StallDoubt doubt = inspect::StallDoubt::none;
 };
 
 std::vector<WaitingFault> faults_of(const presets::Queue& queue, const inspect::Waiting& waiting);
