@@ -42,7 +42,9 @@ void describe_kind(Overview& overview, const Row& row) {
     overview.problems.push_back({Problem::Scope::system, kind, state, title + kind, reason, next});
   };
   if (!counts.supervised) {
-    report("unsupervised", "No supervisor is running for ", "jobs of dead workers are not requeued",
+    report("unsupervised",
+           watch::is_routed() ? "No watcher is running for " : "No supervisor is running for ",
+           "jobs of dead workers are not requeued",
            {{}, watch::is_routed() ? "watch" : "supervise", {}, {"--help"}});
   }
   if (counts.paused) {

@@ -168,8 +168,11 @@ void Cell::first_look() {
   presence_.start(duties_, is_for_good());
   for (const Presence::Duty& duty : duties_) {
     const bool is_custom = probes_.custom.find(duty.kind) != nullptr;
-    log::info("{}checking the workers of {} with the probe \"{}\"{}", prefix_, duty.kind,
-              duty.probe, is_custom ? "" : " and the records of \"ql3 run\"");
+    const std::string means = duty.probe == "process:"
+                                  ? "this host's process list"
+                                  : fmt::format("the probe \"{}\"", duty.probe);
+    log::info("{}checking the workers of {} with {}{}", prefix_, duty.kind, means,
+              is_custom ? "" : " and the records of \"ql3 run\"");
   }
 }
 
