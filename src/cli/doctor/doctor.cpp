@@ -46,8 +46,16 @@ class Examination {
     Connection& connection = reader_.connection();
     result_.database = oncall::fetch(connection, "SELECT pg_catalog.current_database()").at(0)[0];
     const std::vector<Session> sessions = read_sessions(connection);
-    sees_watchers_ =
-        attempt({}, "the watchers", [&] { supervision_ = read_supervision(connection); });
+    sees_watchers_ = attempt(nullptr, "the watchers", [&] {
+      supervision_ = read_supervision(connection, hidden_registries_);
+    });
+    if (sees_watchers_ && !hidden_registries_.empty()) {
+      add({Severity::fail,
+           "other_owner",
+           {},
+           {},
+           fmt::format("cannot see the queues of another role ({})", hidden_registries_.front())});
+    }
     for (const presets::Queue& queue : reader_.queues()) examine_queue(queue);
     for (const auto& [kind, supervision] : supervision_) {
       if (std::ranges::count(result_.kinds, kind) == 0) examine_view(kind, supervision);
@@ -72,7 +80,7 @@ class Examination {
 
   // An outage ends the examination. Any other error hides only one part of it.
   template <typename Read>
-  bool attempt(const std::string& kind, const char* what, Read read) {
+  bool attempt(const presets::Queue* queue, const char* what, Read read) {
     try {
       read();
       return true;
@@ -81,14 +89,16 @@ class Examination {
       const std::string& message = error.server().message;
       const bool needs_fix =
           error.code() == StoreCode::denied && message.find("connect as") == std::string::npos;
+      const std::string fix =
+          queue == nullptr
+              ? "connect as the owner of the queue's tables, and grant it the observer profile"
+              : fmt::format(R"(connect as role "{}", which owns the queue's tables)", queue->owner);
       add({Severity::fail,
            "unreadable",
-           kind,
+           queue == nullptr ? "" : queue->settings.kind,
            {},
            fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
-           needs_fix ? "connect as the owner of the queue's tables, which with the extension also "
-                       "needs the observer profile"
-                     : ""});
+           needs_fix ? fix : ""});
       return false;
     }
   }
@@ -169,8 +179,14 @@ class Examination {
     const inspect::Waiting waiting = inspect::read_waiting(reader_, queue, max_wait_);
     for (const oncall::WaitingFault& fault : oncall::faults_of(queue, waiting)) {
       const bool names_queue = fault.state == std::string_view("waiting");
-      add({Severity::fail, fault.state, kind, names_queue ? fault.group.name : "", fault.reason,
-           fault.fix});
+      Finding finding{Severity::fail, fault.state, kind, names_queue ? fault.group.name : "",
+                      fault.reason,   fault.fix};
+      if (fault.doubt != inspect::StallDoubt::none) {
+        finding.severity = Severity::warn;
+        finding.check = fault.doubt == inspect::StallDoubt::hidden_pause ? "waiting_or_paused"
+                                                                         : "waiting_unconfirmed";
+      }
+      add(std::move(finding));
     }
     if (!waiting.is_defined) {
       add({Severity::warn,
@@ -196,18 +212,19 @@ class Examination {
            "run ql3 watch"});
     } else {
       bool is_readable = false;
-      attempt(kind, "the preset", [&] { is_readable = examine_preset(queue); });
+      attempt(&queue, "the preset", [&] { is_readable = examine_preset(queue); });
       if (!is_readable) return;
       const auto found = supervision_.find(kind);
       const Supervision supervision = found == supervision_.end() ? Supervision() : found->second;
-      if (sees_watchers_) examine_watcher(kind, supervision);
-      const bool sees_workers = attempt(kind, "the workers", [&] {
+      const bool may_be_hidden = !supervision.seen && !hidden_registries_.empty();
+      if (sees_watchers_ && !may_be_hidden) examine_watcher(kind, supervision);
+      const bool sees_workers = attempt(&queue, "the workers", [&] {
         fleets_.push_back({kind, read_fleet(reader_, queue), supervision});
         examine_running_option(queue);
       });
       if (!sees_workers) return;
     }
-    attempt(kind, "the waiting jobs", [&] { examine_waiting(queue); });
+    attempt(&queue, "the waiting jobs", [&] { examine_waiting(queue); });
   }
 
   // A custom source has no trigger of ql3's, so only the supervisor's results tell of its workers.
@@ -238,6 +255,7 @@ class Examination {
   inspect::QueueReader& reader_;
   const std::int64_t max_wait_;
   bool sees_watchers_ = false;
+  std::vector<std::string> hidden_registries_;
   std::map<std::string, Supervision> supervision_;
   std::vector<SupervisedFleet> fleets_;
   Diagnosis result_;
@@ -254,7 +272,7 @@ std::string Diagnosis::headline() const {
   constexpr std::size_t named_max = 5;
   std::string queues =
       fmt::format("queue{} {}", kinds.size() > 1 ? "s" : "", fmt::join(kinds, ", "));
-  if (kinds.empty()) queues = "no queue";
+  if (kinds.empty()) queues = "no queue seen";
   if (kinds.size() > named_max) queues = fmt::format("{} queues", kinds.size());
   return fmt::format(
       "database {}, {}, {}", database, queues,

@@ -1,5 +1,7 @@
 #include "cli/doctor/supervision.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "cli/control/registration.hpp"
@@ -61,6 +63,8 @@ SELECT 'paused', NULL, NULL, NULL FROM @home@.ql3_watch_holds WHERE kind = @kind
 UNION ALL
 SELECT 'custom', NULL, NULL, NULL FROM reports WHERE jsonb_typeof(results) = 'object'
 UNION ALL
+SELECT results #>> '{}', NULL, NULL, NULL FROM (@probes@) AS probes
+UNION ALL
 SELECT 'host', substr(name, 6), NULL, NULL FROM @home@.ql3_watch_sightings
  WHERE kind = @kind@ AND starts_with(name, 'host:')
    AND starts_with(place, (SELECT max(place) FROM present
@@ -76,15 +80,21 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
   const std::string kind = fmt::format("'{}'", source.kind);
   const std::string reports =
       source.is_shared()
-          ? fmt::format(
-                "SELECT seen_at, results FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped",
-                source.schema, kind)
+          ? fmt::format("SELECT * FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped",
+                        source.schema, kind)
           : "SELECT seen_at, NULL::jsonb AS results FROM present";
-  const Result rows = watch::query_pinned(
-      connection,
-      watch::set_local_role(source.owner) +
-          watch::fill_script(watcher_facts_query,
-                             {{"home", source.schema}, {"kind", kind}, {"reports", reports}}));
+  const std::string probes =
+      source.is_shared()
+          ? fmt::format(
+                "SELECT p.results FROM {}.ql3_watch_reports AS p JOIN reports USING (watcher, "
+                "seen_at) WHERE p.kind = '{} probe' AND seen_at > now() - interval '20 s'",
+                source.schema, source.kind)
+          : "SELECT NULL::jsonb AS results WHERE false";
+  const watch::ScriptValues values = {
+      {"home", source.schema}, {"kind", kind}, {"reports", reports}, {"probes", probes}};
+  const Result rows =
+      watch::query_pinned(connection, watch::set_local_role(source.owner) +
+                                          watch::fill_script(watcher_facts_query, values));
   Supervision supervision;
   for (int at = 0; at < rows.rows(); ++at) {
     const Row row(rows, at);
@@ -92,19 +102,31 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
     if (fact == "seen") supervision.seen = row.age(1);
     if (fact == "paused") supervision.is_paused = true;
     if (fact == "custom") supervision.has_custom_probe = true;
+    if (fact == "kubernetes") supervision.has_pod_probe = true;
     if (fact == "host") supervision.hosts.insert(row[1]);
     if (fact == "worker") add_verdict(supervision, row[1], row[2], row[3]);
   }
   return supervision;
 }
 
+void add_foreign_registries(Connection& connection, std::vector<std::string>& obstacles) {
+  const Result rows = watch::query_pinned(connection, R"(
+      SELECT relnamespace::regnamespace, pg_get_userbyid(relowner) FROM pg_class
+       WHERE relname = 'ql3_watch_sources' AND relkind = 'r' AND relpersistence = 'p'
+         AND NOT pg_has_role(session_user, relowner, 'MEMBER') ORDER BY 2, 1)");
+  for (int at = 0; at < rows.rows(); ++at) {
+    obstacles.push_back(fmt::format(R"({}.ql3_watch_sources: connect as role "{}", which owns it)",
+                                    rows.text(at, 0), rows.text(at, 1)));
+  }
+}
+
 }  // namespace
 
-std::map<std::string, Supervision> read_supervision(Connection& connection) {
+std::map<std::string, Supervision> read_supervision(Connection& connection,
+                                                    std::vector<std::string>& obstacles) {
   std::map<std::string, Supervision> kinds;
   const bool has_extension = presets::has_extension(connection);
   if (has_extension) read_supervisors(connection, kinds);
-  std::vector<std::string> obstacles;
   // A watcher may go on without the extension, if that was installed later.
   for (const watch::SourceName& source : watch::registered_sources(connection, &obstacles)) {
     if (kinds[source.kind].seen) continue;
@@ -114,9 +136,11 @@ std::map<std::string, Supervision> read_supervision(Connection& connection) {
       kinds[source.kind] = read_watchers(connection, source);
     }
   }
-  if (!has_extension && !obstacles.empty() && kinds.empty()) {
-    throw StoreError("42501", {obstacles.front(), "", ""});
-  }
+  add_foreign_registries(connection, obstacles);
+  if (!obstacles.empty() && kinds.empty()) throw StoreError("42501", {obstacles.front(), "", ""});
+  // Those tables may be left from the time before the extension.
+  const auto is_seen = [](const auto& kind) { return kind.second.seen.has_value(); };
+  if (has_extension && std::ranges::all_of(kinds, is_seen)) obstacles.clear();
   return kinds;
 }
 

@@ -26,7 +26,9 @@ struct Supervision {
   std::vector<WorkerVerdict> verdicts;
 };
 
-// By kind, for every kind that is attached or registered. Throws StoreError.
-std::map<std::string, Supervision> read_supervision(Connection& connection);
+// By kind, for every kind that is attached or registered. `obstacles` gets the reason for each
+// registry of ql3 watch that this login cannot read. Throws StoreError.
+std::map<std::string, Supervision> read_supervision(Connection& connection,
+                                                    std::vector<std::string>& obstacles);
 
 }  // namespace ql3::cli::doctor

@@ -18,7 +18,10 @@ constexpr const char* finding_place = "doctor";
 
 // The others are among the problems of the overview, or are not this watcher's concern.
 bool is_worth_a_message(const doctor::Finding& finding) {
-  const auto others = {"no_watcher", "paused", "unprotected_jobs", "not_set_up", "no_queue"};
+  const auto others = {"no_watcher", "paused",   "unprotected_jobs",
+                       "not_set_up", "no_queue", "other_owner"};
+  // A stall that looks like a pause must not go unnoticed.
+  if (finding.check == "waiting_or_paused") return true;
   return finding.severity == doctor::Severity::fail &&
          std::ranges::find(others, finding.check) == others.end();
 }

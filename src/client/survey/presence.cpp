@@ -68,7 +68,7 @@ void Presence::send(bool stopped) {
     for (int row = 0; row < rows.rows(); ++row) places[duty.kind].emplace(rows.text(row, 0));
   }
   for (const Duty& duty : duties_) {
-    if (!exchange_ || duty.place.empty()) continue;
+    if (!exchange_) break;
     try {
       for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
     } catch (const StoreError& error) {

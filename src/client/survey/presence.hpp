@@ -29,7 +29,7 @@ class Presence {
   };
 
   // Records a heartbeat where supervisors of other control databases see it, and returns the places
-  // that may have a supervisor. Throws StoreError.
+  // that may have a supervisor. It is also called for a duty without a place. Throws StoreError.
   using Exchange = std::function<std::vector<std::string>(const std::string& owner, const Duty&)>;
 
   Presence(ConnectionOptions connection, std::string owner, Tell listener, Exchange exchange = {});

@@ -89,6 +89,8 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
 }
 
 std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
+  findings_.note_probe(duty.kind, duty.probe);
+  if (duty.place.empty()) return {};
   if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
   const Source& source = sources_.at(duty.kind);
   const Result rows = heartbeats_->call(source, heartbeat_script(source, owner, duty.place));

@@ -7,6 +7,12 @@
 
 namespace ql3::cli::watch {
 
+void Findings::note_probe(const std::string& kind, const std::string& probe) {
+  if (probe.starts_with("process:")) return;
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].probe_scheme = probe.starts_with("kubernetes:") ? "kubernetes" : "custom";
+}
+
 void Findings::note_claim(const std::string& kind) {
   const std::lock_guard lock(mutex_);
   summaries_[kind].has_claimed = true;

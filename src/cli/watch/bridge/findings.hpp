@@ -21,12 +21,15 @@ class Findings {
   struct Summary {
     bool has_claimed = false;  // its first pass has begun
     bool is_surveyed = false;  // otherwise a custom probe checks each job
+    std::string probe_scheme;  // "kubernetes" or "custom"; empty for the process probe alone
     std::int64_t version = 0;  // of the results
     std::optional<Clock::Time> checked;
     std::chrono::seconds valid_for{};
     std::map<Read, std::string> failures;
   };
 
+  // `probe` is the probe's identity.
+  void note_probe(const std::string& kind, const std::string& probe);
   void note_claim(const std::string& kind);
   void note_survey(const std::string& kind);
   void note_results(const std::string& kind, const WorkerResults& results,

@@ -35,6 +35,13 @@ SELECT '{kind}', {watcher}, now(), {stopped}, checked, checked + {valid} * inter
        expires_at = excluded.expires_at, version = excluded.version,
        results = coalesce(excluded.results, r.results);)";
 
+// A job that ends between two checks leaves no result that would tell ql3 doctor of the probe.
+// Earlier releases share the table and read only the rows of their kinds, none of which has a
+// space.
+constexpr const char* publish_probe_script = R"(
+INSERT INTO {table} VALUES ('{kind} probe', {watcher}, now(), false, NULL, NULL, 0, '"{scheme}"')
+    ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results;)";
+
 }  // namespace
 
 Sharing::Sharing(Participant self, Source source, Findings& findings, Remote& queue,
@@ -60,12 +67,14 @@ std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
     age =
         std::to_string(std::chrono::ceil<Milliseconds>(BootClock::now() - *found.checked).count());
   }
-  return fmt::format(
-      fmt::runtime(publish_report_script), fmt::arg("table", source_.schema + ".ql3_watch_reports"),
-      fmt::arg("kind", source_.kind), fmt::arg("watcher", presets::sql_literal(self_.name)),
-      fmt::arg("stopped", stopped || !is_readable_), fmt::arg("age", age),
-      fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
-      fmt::arg("results", results));
+  std::string script = publish_report_script;
+  if (!found.probe_scheme.empty()) script += publish_probe_script;
+  return fmt::format(fmt::runtime(script), fmt::arg("table", source_.schema + ".ql3_watch_reports"),
+                     fmt::arg("kind", source_.kind),
+                     fmt::arg("watcher", presets::sql_literal(self_.name)),
+                     fmt::arg("stopped", stopped || !is_readable_), fmt::arg("age", age),
+                     fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
+                     fmt::arg("results", results), fmt::arg("scheme", found.probe_scheme));
 }
 
 void Sharing::exchange(const std::string& requested) {
@@ -113,18 +122,23 @@ void Sharing::exchange_if_due() {
   const bool has_news = is_checked_again || is_readable_ != was_readable_;
   Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
   // ql3 doctor may follow the start at once.
-  if (found.has_claimed != published_.has_claimed) pause = first_report_spacing;
+  if (found.has_claimed != published_.has_claimed ||
+      found.probe_scheme != published_.probe_scheme) {
+    pause = first_report_spacing;
+  }
   if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();
 }
 
-void Sharing::announce_stop() {
+bool Sharing::announce_stop() {
   const std::string script = publication(findings_.summary(source_.kind), true);
-  if (!source_.is_shared() || script.empty()) return;
+  if (!source_.is_shared() || script.empty()) return true;
   try {
     queue_.call(source_, script);
   } catch (const StoreError& error) {
     log::write(log::Rank::debug, error.what());  // the report expires by itself
+    return !error.sqlstate().empty();
   }
+  return true;
 }
 
 }  // namespace ql3::cli::watch

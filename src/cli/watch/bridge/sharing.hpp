@@ -26,7 +26,8 @@ class Sharing {
   // `requested`, an array, is loaded however old it is.
   void exchange(const std::string& requested = "{}");
   void exchange_if_due();
-  void announce_stop();
+  // Returns false if the database did not respond.
+  bool announce_stop();
   void set_readable(bool is_readable) { is_readable_ = is_readable; }
 
   // Whether other watchers are running, and none has published a result yet.

@@ -46,8 +46,9 @@ Synchronizer::Synchronizer(ConnectionOptions queue, ConnectionOptions control,
 
 Synchronizer::~Synchronizer() {
   thread_.reset();
+  // A stop must not wait for a database that does not respond, least of all once for each kind.
   for (Tracked& kind : kinds_) {
-    if (kind.failure.empty()) kind.sharing.announce_stop();
+    if (!kind.is_unreachable && !kind.is_detached && !kind.sharing.announce_stop()) break;
   }
 }
 
@@ -107,6 +108,8 @@ void Synchronizer::step() noexcept {
         kind.sharing.exchange_if_due();
       }
     } catch (const std::exception& error) {
+      const auto* const store = dynamic_cast<const StoreError*>(&error);
+      kind.is_unreachable = store != nullptr && store->sqlstate().empty();
       report_failure(kind, failure_reason(error));
     }
   }
@@ -155,6 +158,7 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
       SELECT 1)",
           {source.kind, requests.optional_text(0, 0)});
 
+  kind.is_unreachable = false;
   if (!std::exchange(kind.failure, {}).empty()) {
     log::info("{}: the queue is readable again", source.kind);
     log::forget_repeats();

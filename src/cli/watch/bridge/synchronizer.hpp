@@ -41,6 +41,7 @@ class Synchronizer {
     Sharing sharing;
     Clock::Time due;
     std::string failure;
+    bool is_unreachable = false;  // that failure was not a server's reply
     std::atomic<bool> has_unmirrored_jobs = false;
     std::atomic<bool> is_detached = false;
   };
