@@ -26,9 +26,8 @@ pg_catalog.current_setting('@cache@_batch', true)
 
 -- Define: shortcut
     IF (@running:NEW@ AND @reparse@) IS NOT TRUE THEN
-      IF (@running:OLD@ AND @reparse@
-          AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:')
-          AND @ignores_endings@ IS NOT TRUE) IS NOT TRUE THEN
+      IF (@running:OLD@ AND @reparse@ AND @ignores_endings@ IS NOT TRUE
+          AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:')) IS NOT TRUE THEN
         RETURN NULL;
       END IF;
     ELSIF pg_catalog.octet_length(@batch@) OPERATOR(pg_catalog.<@) '[1,4000)'::pg_catalog.int4range
@@ -151,11 +150,11 @@ ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORD
       AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
       AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
       AND has_function_privilege(
-            '@home@.@prefix@_note_writer(text, text[], text, xid, xid, record, record)', 'EXECUTE')
-      AND has_function_privilege('@home@.@prefix@_note_own_ending(text)', 'EXECUTE')
-      AND has_function_privilege('@home@.@prefix@_starts_batch(oid, xid, text)', 'EXECUTE')
-      AND has_function_privilege('@home@.@prefix@_record_batch(oid)', 'EXECUTE')
-      AND has_function_privilege('@home@.@prefix@_prune()', 'EXECUTE')
+            '@home@.@prefix@_note_writer(text, text[], text, xid, xid, record, record)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_note_own_ending(text)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_starts_batch(oid, xid, text)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_record_batch(oid)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_prune()'::regprocedure, 'EXECUTE')
 
 -- A statement trigger costs almost nothing for each row, but does not fire for a direct write to a
 -- partition, nor for a write through a parent. Those tables need the row trigger for inserts too.
