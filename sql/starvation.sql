@@ -31,7 +31,7 @@ SELECT count(*) FILTER (WHERE id LIKE 'held%') FROM ql3_claim('A', 128, '5 min',
 -- 512 in front of 16 claimable ones: the first claim gets them.
 SELECT FROM list('young', 16, '2026-02-01');
 SELECT count(*), count(*) FILTER (WHERE id LIKE 'young%') FROM ql3_claim('B', 16, '5 min');
--- Listed late and out of order, older than all of it: offered within the passes that docs/development.md
+-- Listed late and out of order, older than all of it: offered within the passes that src/pg/README.md
 -- states, ceil(rows listed / max(64, 4 * page size)) + 1 of them.
 SELECT FROM list('old', 16, '2025-12-31');
 CREATE FUNCTION passes_for(wanted int) RETURNS int LANGUAGE plpgsql AS $$

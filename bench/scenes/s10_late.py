@@ -1,7 +1,7 @@
 """S10: a target that is listed late or out of order is offered within the documented bound of passes.
 
 Behind very many held targets, all known, some more get listed when discovery has long passed their place: older than
-everything, in the middle, and with the same time as others. docs/development.md: with `L` rows listed and pages of `p`,
+everything, in the middle, and with the same time as others. src/pg/README.md: with `L` rows listed and pages of `p`,
 `s = max(64, 4 p)`, each is offered within `ceil(L / s) + 1` passes that came back short.
 """
 import math

@@ -31,13 +31,13 @@ TEST(errors_page, agrees_with_the_clients_own_table) {
     if (!line.starts_with("| ")) continue;
     const std::vector<std::string> row = cells(line);
     const std::string& state = row.front();
-    if (row.size() != 5 || state.size() != 5 ||
+    if (row.size() != 4 || state.size() != 5 ||
         state.find_first_not_of("0123456789ABCDEFP") != std::string::npos) {
       continue;
     }
     const ql3::StoreCode code = ql3::code_of_sqlstate(state);
-    EXPECT_EQ(row[3], ql3::to_text(code)) << line;
-    EXPECT_EQ(row[4], ql3::is_retryable(code) ? "yes" : "no") << line;
+    EXPECT_EQ(row[2], ql3::to_text(code)) << line;
+    EXPECT_EQ(row[3], ql3::is_retryable(code) ? "yes" : "no") << line;
     ++checked;
   }
   EXPECT_GE(checked, 80);

@@ -1,4 +1,4 @@
-// Choosing a page (docs/development.md): for each kind its share, from three streams - what is due by its control row,
+// Choosing a page (src/pg/README.md): for each kind its share, from three streams - what is due by its control row,
 // what discovery meets in the source for the first time, what the sweep finds behind discovery.
 //
 // Every target is locked (its control row, or the insert of it) before the source is asked about it by key in a new

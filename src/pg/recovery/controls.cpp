@@ -45,7 +45,7 @@ void set_ending(changes& to, const ending& how) {
   to.text(control_detail, how.detail).text(control_owner, how.next_owner);
 }
 
-// A row that becomes due before what claims have looked at already is put before them (docs/development.md).
+// A row that becomes due before what claims have looked at already is put before them (src/pg/README.md).
 void write(HeapTuple before, std::string_view kind, const changes& to) {
   (void)controls().update(before, to);
   if (to.replaced[control_due_at - 1] && !to.nulls[control_due_at - 1])

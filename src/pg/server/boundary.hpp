@@ -1,4 +1,4 @@
-// The boundary between C++ and the server (docs/development.md).
+// The boundary between C++ and the server (src/pg/README.md).
 //
 // enter()  : the server calls C++. No C++ exception leaves it; an error keeps its SQLSTATE, detail and hint.
 // call()   : C++ calls the server. A server error becomes a pg_error exception after the longjmp has landed.

@@ -1,5 +1,5 @@
 // Prepared statements of our own on the server programming interface. One statement object is one plan, kept for
-// the life of the backend; by-key statements bind every key column by equality (docs/development.md says why).
+// the life of the backend; by-key statements bind every key column by equality (src/pg/README.md says why).
 #pragma once
 
 #include "pg/server/values.hpp"

@@ -1,5 +1,5 @@
 // A Datum does not know its type, and reading it as another type can crash the server. These checks come before every
-// read of a query result, a tuple or an argument (docs/development.md).
+// read of a query result, a tuple or an argument (src/pg/README.md).
 #pragma once
 
 #include "pg/server/boundary.hpp"

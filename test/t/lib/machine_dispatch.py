@@ -1,4 +1,4 @@
-"""The dispatch half of the protocol as an abstract machine that steps over a trace (docs/development.md). The
+"""The dispatch half of the protocol as an abstract machine that steps over a trace (src/pg/README.md). The
 names of what it finds broken are those of the model."""
 
 from trace import moment

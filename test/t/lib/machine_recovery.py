@@ -1,5 +1,5 @@
 """The recovery half of the protocol as an abstract machine that steps over a trace: what each committed
-transaction may have done to a target, by docs/development.md and docs/promises.md. The names of what it finds
+transaction may have done to a target, by src/pg/README.md and docs/promises.md. The names of what it finds
 broken are those of the model."""
 
 import re
