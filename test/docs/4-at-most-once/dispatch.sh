@@ -1,2 +1,3 @@
+# shellcheck shell=sh
 printf '#!/bin/sh\necho "$@"\n' >switchover
 chmod +x switchover
