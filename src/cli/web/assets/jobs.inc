@@ -33,7 +33,7 @@
           <input type="checkbox" name="job" value="{{selection}}" aria-label="Select job {{id}}"
                  {{#all_selected}}checked{{/all_selected}}>
           {{/is_mirrored}}{{/can_act}}
-          <a href="{{link}}">{{id}}</a> {{type}}
+          <a href="{{link}}">{{id}}</a> <small>{{type}}</small>
         </td>
         <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
         <td>{{worker}}</td>

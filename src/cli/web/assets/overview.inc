@@ -15,7 +15,9 @@
   <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p></div>
   <small>{{checked}}</small>
 </a>
-{{#has_remedy}}<p class="remedy muted">{{purpose}}:</p><pre>{{remedy}}</pre>{{/has_remedy}}
+{{#has_remedy}}
+<div class="card remedy" data-state="{{state}}"><p class="muted">{{purpose}}:</p><pre>{{remedy}}</pre></div>
+{{/has_remedy}}
 {{/problems}}
 
 <h2>Jobs by state</h2>

@@ -40,7 +40,10 @@ header nav { display: flex; flex-wrap: wrap; align-items: center; gap: .6rem 1.4
 header a { color: var(--muted); text-decoration: none; }
 header a[aria-current] { color: var(--text); box-shadow: 0 2px var(--accent); }
 header form { width: 19rem; margin-left: auto; }
-.database { max-width: 12rem; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+.database {
+  max-width: 12rem; margin-left: -.7rem; padding: .1rem .6rem; border-radius: 6px; background: #8882;
+  overflow: hidden; text-overflow: ellipsis; white-space: nowrap;
+}
 .brand { font-size: 1.25rem; font-weight: 800; }
 
 /* Blocks */
@@ -55,7 +58,12 @@ header form { width: 19rem; margin-left: auto; }
 .card > .item + .item { margin-top: .5rem; padding-top: .5rem; border-top: 1px solid var(--line); }
 .problem { grid-template-columns: 6.5rem 1fr auto; border-left: 4px solid var(--tone); color: inherit; text-decoration: none; }
 .item.finding { grid-template-columns: 3.4rem 1fr; }
-.remedy::first-letter { text-transform: uppercase; }
+.problem div small { display: block; }
+.finding b { margin-right: .3rem; }
+.problem:has(+ .remedy) { margin-bottom: 0; border-radius: 8px 8px 0 0; }
+.remedy { margin-top: 0; border-top: 0; border-left: 4px solid var(--tone); border-radius: 0 0 8px 8px; }
+.remedy p::first-letter { text-transform: uppercase; }
+.remedy pre { margin-bottom: 0; }
 .waiting { margin-top: .5rem; }
 .problem:hover { border-color: var(--tone); }
 .badge {
@@ -71,6 +79,8 @@ section dl { margin: .5rem 0 0; }
 table.card { width: 100%; padding: 0; border-spacing: 0; }
 th, td { min-width: 7.5rem; padding: .55rem 1rem; text-align: left; vertical-align: top; }
 td { border-top: 1px solid var(--line); }
+td:nth-child(even), th:nth-child(even) { min-width: 0; white-space: nowrap; }
+@media (min-width: 721px) { td:first-child small { display: block; } }
 @media (min-width: 1000px) { td:nth-child(3) { min-width: 16rem; } }
 .timeline { margin: 0 0 0 .4rem; padding: 0; border-left: 2px solid var(--line); list-style: none; }
 .timeline li { position: relative; margin-bottom: .9rem; padding-left: 1.2rem; }
@@ -95,17 +105,18 @@ button.primary { border-color: var(--accent); background: var(--accent); color: 
   h1 { font-size: 1.4rem; }
   header nav { column-gap: 1rem; }
   header form { width: 100%; }
-  .database { flex: 1 1 0; min-width: 3rem; }
+  .database { max-width: calc(100vw - 20.5rem); min-width: 3rem; margin: 0 auto 0 -.4rem; }
   .item { grid-template-columns: 1fr; }
   .filters { grid-template-columns: 1fr 1fr; }
   thead { display: none; }
-  tr { display: grid; grid-template-columns: 1fr auto; gap: .2rem; padding: .7rem 1rem; }
+  tr { display: grid; grid-template-columns: 1fr auto auto; gap: .2rem .6rem; padding: .7rem 1rem; }
   tr + tr { border-top: 1px solid var(--line); }
   td { min-width: 0; padding: 0; border: 0; }
+  td:nth-child(3), td:last-child { grid-column: 1 / -1; order: 1; }
+  td:nth-child(2) { grid-area: 1 / 3; }
   td:nth-child(3)::before { content: "worker "; color: var(--muted); }
   td:nth-child(even) { text-align: right; }
   .timeline small { display: block; }
   section .bar small { order: 1; width: 100%; }
-  td:last-child { grid-column: 1 / -1; }
 }
 )asset"},
