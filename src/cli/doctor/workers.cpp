@@ -337,6 +337,10 @@ class WorkerExamination {
     const std::string jobs =
         fmt::format("{}{}", running.jobs >= uncovered_jobs_max ? "at least " : "",
                     oncall::counted(running.jobs, "running job"));
+    // Other unknown jobs may belong to a live worker, so the advice names only this one.
+    const std::string requeue = oncall::command_line(
+        {{}, "requeue", {queue.kind}, {"--worker", worker.name, "--reason", "the worker is gone"}},
+        {});
     std::string cause = is_named ? "no probe sees its worker" : "no worker is recorded";
     if (wrapper != wrappers_.end()) {
       worker.name = wrapper->second.second->host;
@@ -347,8 +351,7 @@ class WorkerExamination {
     findings_.push_back(
         {Severity::fail, "unprotected_jobs", queue.kind, worker.name,
          fmt::format("{} would not come back, because {}", jobs, cause),
-         fmt::format("if the worker is gone, run ql3 requeue {} --unknown --reason TEXT",
-                     queue.kind)});
+         "if you are sure that no process is executing those jobs, run " + requeue});
   }
 
   std::span<const SupervisedFleet> queues_;

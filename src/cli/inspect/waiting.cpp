@@ -17,7 +17,11 @@ constexpr const char* noted_take_time =
 
 constexpr const char* latest_take_query = R"(
 SELECT latest.at > @since@ AS is_recent,
-       CASE WHEN latest.at > @since@ THEN ({1}) IS NOT TRUE END AS is_deleted
+       CASE WHEN latest.at > @since@ AND EXISTS (
+                   SELECT FROM (SELECT '@table@'::regclass
+                                UNION SELECT relid FROM pg_partition_tree('@table@')) AS j (relid)
+                    WHERE pg_stat_get_tuples_deleted(relid) > 0)
+            THEN ({1}) IS NOT TRUE END AS is_deleted
   FROM (SELECT greatest({0}, (SELECT taken_at FROM @optional_records@ AS a
                                ORDER BY 1 DESC NULLS LAST LIMIT 1))
           FROM (SELECT NULL::timestamptz AS taken_at) AS none OFFSET 0) AS latest (at))";
@@ -58,7 +62,7 @@ void drop_moving_queues(QueueReader& reader, const presets::Queue& queue, const 
 
 struct LatestTake {
   bool is_recent = false;
-  bool is_deleted = false;  // the queue's tables show no take from that time
+  bool is_deleted = false;  // jobs are deleted, and no other shows a take from that time
 };
 
 // ql3's own notes and records know when a job was last taken, but not from which queue.

@@ -21,7 +21,7 @@ WaitingFault stall_of(const std::string& kind, const inspect::Waiting& waiting,
       waiting.doubt};
   if (waiting.doubt == inspect::StallDoubt::deleted_jobs) {
     fault.reason = fmt::format(
-        "{}. Jobs were taken in the last {}, but they have been deleted, so ql3 cannot tell from "
+        "{}. Jobs were taken in the last {}, but their rows are gone, so ql3 cannot tell from "
         "which queue",
         waiting_text(group), limit);
     fault.fix = "check that a worker serves this one";

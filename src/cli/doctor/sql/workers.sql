@@ -2,7 +2,8 @@
 -- that no live wrapper covers. Earlier revisions lack some columns, so whole rows are returned.
 SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
           SELECT to_jsonb(i) AS whole, date_part('epoch', now() - ended_at) AS ended_age,
-                 ended_at IS NULL AND renewed_at + greatest(lease, '15 s') >= now() AS is_live,
+                 ended_at IS NULL AND renewed_at + greatest(lease, '15 s') >= now()
+                   AND to_jsonb(i) ->> 'presumed_at' IS NULL AS is_live,
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
                  date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after
             FROM (@incarnations@) AS i
