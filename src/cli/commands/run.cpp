@@ -75,6 +75,7 @@ int wrap_worker(const WrapperOptions& options) {
 
   const std::string name = launch.self.tag + (launch.trust_pooler ? " - trusted" : "");
   launch.environment["PGAPPNAME"] = name;
+  launch.environment["QL3_WORKER"] = launch.self.tag;
   for (const std::string& variable : options.url_variables) {
     const char* const url = std::getenv(variable.c_str());
     const wrapper::TaggedUrl tagged = wrapper::tagged_url(url == nullptr ? "" : url, name);
