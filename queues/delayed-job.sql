@@ -13,12 +13,18 @@
 -- Fail: locked_at = NULL, locked_by = NULL, failed_at = timezone('UTC', now()),
 -- Fail: last_error = 'worker died (deaths in a row: ' || ql3_deaths || ')'
 -- Pid: substring(locked_by FROM ' pid:(\d+)$')
+-- Worker: locked_by
+-- Started: locked_at
 -- Type: coalesce(substring(handler FROM '(?n)^  job_class: (\S+)'),
 -- Type: substring(handler FROM '(?n)^method_name: :(\S+)'),
 -- Type: substring(handler FROM '^--- !ruby/\w+:(\S+)'))
 
 -- Section: notes
 -- Worker identity: ql3 run --presume-dead 60s -- bin/rails jobs:work
+-- Form: column
+-- Set the worker's name prefix to the environment variable QL3_WORKER, in an initializer:
+--   Delayed::Worker.lifecycle.before(:execute) { |worker| worker.name_prefix = "#{ENV['QL3_WORKER']} " }
+-- Form: any
 -- Do not wrap "bin/delayed_job start", which daemonizes.
 -- Timeout: delayed_job still restarts a job that is locked for max_run_time (4 hours).
 -- Limitation: a death does not count toward max_attempts. When ql3 fails a job, its failure hook

@@ -19,10 +19,11 @@
 -- Retired: ql3_started ql3_active ql3_taken ql3_pg_boss_finished
 
 -- Section: notes
--- Worker identity: pg-boss 12.36 and later records it, if you leave application_name unset. With an
--- older release, or with your own pool (option `db`), give pg-boss or that pool this option:
+-- Worker identity: start each worker with
+-- "ql3 run --presume-dead 60s --tag-url DATABASE_URL -- COMMAND".
+-- Without that, pg-boss 12.36 and later records its host and PID, if you leave application_name unset.
+-- With an older release, or with your own pool (option `db`), give pg-boss or that pool this option:
 --   application_name: `${os.hostname()}:${process.pid}`
--- Or start each worker with "ql3 run --presume-dead 60s --tag-url DATABASE_URL -- COMMAND".
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
 -- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after

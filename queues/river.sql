@@ -10,11 +10,15 @@
 -- Records: ql3_river_attempts
 -- View: ql3_river
 -- Transition: ql3_river_put_back
+-- Form: trigger
 -- Index: ql3_river_started (state, attempted_at, id)
 -- Index: WHERE attempted_at IS NOT NULL AND finalized_at IS NULL
+-- Form: any
+-- Worker: attempted_by
 -- Retired: ql3_river_running ql3_river_finished
 
 -- Section: notes
+-- Form: trigger
 -- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
 -- HOST:PID.
 -- In Kubernetes, River's default client ID is enough.
@@ -22,6 +26,11 @@
 --   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
 -- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
 -- such process, and requeue a live job. Use that form for nothing else.
+-- Form: column
+-- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", and put the
+-- environment variable QL3_WORKER in its client ID. Each client needs an ID of its own.
+--   river.Config{ID: os.Getenv("QL3_WORKER"), ...}
+-- Form: any
 -- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Once every worker
 -- has --presume-dead, raise it and JobTimeout above your longest job.
 -- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
@@ -64,8 +73,8 @@ id bigint, run_id smallint, status text, created_at timestamptz, lost_at timesta
 
 -- Built-in probes parse worker_name; host and pid are for custom probes.
 -- River's default client ID is the host, cut to 60 bytes, and a timestamp.
--- Define: running
-SELECT j.id::bigint,
+-- Define: job_values
+j.id::bigint,
        j.attempt::smallint,
        j.state::text,
        j.created_at,
@@ -78,21 +87,42 @@ SELECT j.id::bigint,
             THEN split_part(w.name, '_', 1)
        END,
        CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
-       w.name,
-       @incarnation_columns@,
-       i.incarnation_host
-  FROM @table@ AS j
- CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]::text) AS w (name)
+       w.name
+
+-- Define: job_relation
+@table@ AS j
+ CROSS JOIN LATERAL (SELECT @worker_name@) AS w (name)
  CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
                         AND translate(split_part(w.name, ':', 2), '0123456789', '') = ''
                         AND w.name NOT LIKE '%:%:%') AS p (has_pid)
+
+-- Define: is_running
+j.state = 'running' AND j.attempted_at IS NOT NULL AND j.finalized_at IS NULL
+
+-- Define: worker_name
+j.attempted_by[cardinality(j.attempted_by)]::text
+
+-- Define: worker_column
+'attempted_by'
+
+-- Define: start_time
+j.attempted_at
+
+-- Form: trigger
+-- Define: running
+SELECT @job_values@,
+       @incarnation_columns@,
+       i.incarnation_host
+  FROM @job_relation@
   LEFT JOIN @home@.@records@ AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE j.state = 'running' AND j.attempted_at IS NOT NULL AND j.finalized_at IS NULL
+ WHERE @is_running@
+-- Form: any
 
 -- Section: install
 -- Include: relocate
 
+-- Form: trigger
 -- The "ql3 run" incarnation of each attempt. Unwrapped workers write nothing here.
 CREATE TABLE IF NOT EXISTS @home@.@records@ (
   job_id       bigint,
@@ -104,6 +134,9 @@ ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS taken_at timestamptz;
 
 -- Include: record
 
+-- Form: column
+-- Include: column
+-- Form: any
 -- Include: source
 
 -- Include: stops
@@ -169,9 +202,11 @@ BEGIN
   END IF;
 
   UPDATE @table@
-     SET state = CASE job.state WHEN 'cancelled' THEN 'cancelled' WHEN 'discarded' THEN 'discarded'
-                                WHEN 'available' THEN 'available' WHEN 'retryable' THEN 'retryable'
-                                ELSE state  -- gives the labels the column's type
+     SET state = CASE WHEN job.state = 'cancelled' THEN 'cancelled'
+                      WHEN job.state = 'discarded' THEN 'discarded'
+                      WHEN job.state = 'available' THEN 'available'
+                      WHEN job.state = 'retryable' THEN 'retryable'
+                      ELSE state  -- gives the labels the column's type
                  END,
          scheduled_at = job.scheduled_at,
          finalized_at = job.finalized_at,

@@ -69,6 +69,7 @@ BEGIN
     END LOOP;
   END LOOP;
 
+-- Form: trigger
   -- A role that runs pg_dump with grants on each table must not start to fail after an upgrade.
   FOR statement IN
     SELECT format('GRANT SELECT ON %s TO %s', added.oid::regclass, readers.grantee::regrole)
@@ -86,6 +87,7 @@ BEGIN
     EXECUTE statement;
   END LOOP;
 
+-- Form: any
   FOREACH statement IN ARRAY leftovers LOOP
     EXECUTE statement;
   END LOOP;

@@ -11,10 +11,11 @@ CREATE INDEX IF NOT EXISTS @prefix@_deaths_died_at ON @home@.@prefix@_deaths (di
 -- failed job. The caller holds the job's row lock.
 --
 -- `stop` is the result of stop_effect in stops.sql. For a spared job the result has no deaths, and
--- the caller gives the attempt back.
-DROP FUNCTION IF EXISTS @home@.@prefix@_count_death(text, boolean);
+-- the caller gives the attempt back. With `is_new_job`, earlier deaths under this ID do not count.
+DROP FUNCTION IF EXISTS @home@.@prefix@_count_death(text, boolean),
+                        @home@.@prefix@_count_death(text, boolean, text);
 CREATE OR REPLACE FUNCTION @home@.@prefix@_count_death(
-  job text, last_attempt boolean, stop text DEFAULT NULL)
+  job text, last_attempt boolean, stop text DEFAULT NULL, is_new_job boolean DEFAULT false)
 RETURNS @home@.@prefix@_deaths
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 DECLARE
@@ -23,6 +24,7 @@ DECLARE
   total integer;
 BEGIN
   IF stop = 'spared' THEN
+    DELETE FROM @home@.@prefix@_deaths WHERE job_id = job AND is_new_job;
     -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
     death := ROW(job, 0, @settings@::jsonb ->> 'on_death' = 'fail', now());
     RETURN death;
@@ -33,7 +35,7 @@ BEGIN
   RETURNING * INTO death;
   IF NOT FOUND THEN
     DELETE FROM @home@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
-    total := CASE WHEN NOT death.failed THEN death.deaths + 1 ELSE 1 END;
+    total := CASE WHEN NOT death.failed AND is_new_job IS NOT TRUE THEN death.deaths + 1 ELSE 1 END;
     INSERT INTO @home@.@prefix@_deaths
     VALUES (job, total,
             (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now())

@@ -60,8 +60,17 @@ DELETE FROM @home@.@records@
                                 WHERE @finished@
                                   FOR UPDATE SKIP LOCKED))
 
+-- The records may be the only trace of a take; see takers.sql. Graphile Worker's have no taken_at.
 -- Define: prune
-@delete_finished@
+WITH pruned AS (
+        @delete_finished@
+        RETURNING *)
+      SELECT setval(last_take, moment)
+        FROM (SELECT NULL::timestamptz AS taken_at) AS none,
+             LATERAL (SELECT date_part('epoch', taken_at)::bigint FROM pruned
+                       ORDER BY 1 DESC NULLS LAST LIMIT 1) AS latest (moment),
+             CAST(pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take') AS regclass) AS last_take
+       WHERE moment > coalesce(pg_sequence_last_value(last_take), 0)
 
 -- Define: recorded_incarnations
 SELECT incarnation FROM @home@.@records@
@@ -165,3 +174,60 @@ IF fate <> 'requeued' THEN
     PERFORM set_config('@cache@_reported', 'on', true);
     RAISE INFO 'kind %: requeued', @settings@::jsonb ->> 'kind' USING ERRCODE = 'QL001';
   END IF
+
+-- A relation with the source's row for the job whose ID is the first argument, and perhaps others.
+-- Define: wanted_job
+@source@
+
+-- Form: column
+-- See column.sql. A preset defines worker_name, start_time and job_values for the row j of the
+-- relation job_relation, and the condition is_running.
+-- Define: wanted_job
+@home@.@prefix@_running_job($1)
+
+-- Joins the row j with its tag, and with the lease i of that tag. Two roles that may take jobs can
+-- have registered it, and it is then not known which of them runs the worker.
+-- Define: find_holder
+CROSS JOIN LATERAL (SELECT @home@.@prefix@_tag_in(j.worker_name COLLATE "C")) AS named (tag)
+  LEFT JOIN (SELECT * FROM @home@.@prefix@_incarnation_states AS own
+              WHERE @home@.@prefix@_may_take_jobs(substr(incarnation, 22)::name)
+                AND NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations AS other
+                                 WHERE left(other.id, 20) = left(own.incarnation, 20)
+                                   AND other.id <> own.incarnation
+                                   AND @home@.@prefix@_may_take_jobs(substr(other.id, 22)::name))
+            ) AS i ON left(i.incarnation, 20) = named.tag
+
+-- Define: job_columns
+@source_columns@
+
+-- Define: read_jobs
+BEGIN
+  RETURN QUERY SELECT @job_values@ FROM @job_relation@ WHERE @is_running@;
+END
+
+-- Define: read_job
+DECLARE
+  ql3_id constant bigint := ql3_wanted;
+BEGIN
+  RETURN QUERY SELECT @job_values@ FROM @job_relation@ WHERE j.id = ql3_id AND @is_running@;
+END
+
+-- Define: running
+SELECT j.*, @incarnation_columns@, i.incarnation_host
+  FROM @home@.@prefix@_job_rows($1) AS j
+  @find_holder@
+ CROSS JOIN LATERAL (SELECT coalesce(i.incarnation, named.tag)) AS a (incarnation)
+
+-- Define: taken_at
+j.started_at
+
+-- Define: start_is_exact
+true
+
+-- Define: newest_first
+j.id DESC
+
+-- Define: prune
+NULL
+
+-- Define: triggers

@@ -40,7 +40,7 @@ DECLARE
 BEGIN
   SELECT true, job.incarnation, job.incarnation_state, @stop_is_futile@
     INTO listed, holder, holder_state, futile
-    FROM @source@ AS job
+    FROM @wanted_job@ AS job
    WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 

@@ -4,15 +4,24 @@
 -- The triggers keep one record for each running job. It lists the job's holders: every process that
 -- has written the row since it was taken, and so may be executing it. A holder is an incarnation of
 -- "ql3 run", or '' for any other process. A job is requeued only when every holder is dead.
+-- With --worker there are no triggers, and table-column.sql finds the holder instead.
 
 -- Revision: 4
 -- Max-deaths: 5
 
 -- Section: notes
+-- Form: trigger
 -- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
 -- Limitation: a job that is handed to another process without a write to its row can be requeued
 -- while it runs, because ql3 sees only the process that marked it as running. If your jobs are
 -- handed on, let the executor write a column, and add it to --running: AND worker_id IS NOT NULL.
+-- Form: column
+-- Start each worker with "ql3 run --presume-dead 60s -- COMMAND", and have it write the environment
+-- variable QL3_WORKER anywhere in the column of --worker.
+-- Limitation: every statement that takes a job must set both --worker and --started. A job that is
+-- taken without that still names an earlier worker, and can be requeued when that one dies.
+-- ql3 reads the running rows at each survey. A large table needs an index for --running.
+-- Form: any
 
 -- Section: check
 DO $$
@@ -60,8 +69,12 @@ SELECT unnest(holders) FROM @home@.@records@
 
 -- Define: other_damage
 @trigger_damage@,
-      (SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'
-                           ELSE 'key column %I has another type' END, wanted.name)
+      @column_damage@
+
+-- Define: column_damage
+(SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'
+                           WHEN a.attname = ANY (@key_names@) THEN 'key column %I has another type'
+                           ELSE 'column %I has another type' END, wanted.name)
          FROM jsonb_to_recordset(@required_columns@::jsonb) AS wanted (name name, types text[])
          LEFT JOIN pg_attribute AS a ON a.attrelid = jobs.oid AND a.attname = wanted.name
         WHERE a.attname IS NULL OR wanted.types IS NOT NULL AND NOT EXISTS (
@@ -113,7 +126,8 @@ true
 
 -- A record counts only if the trigger saw the row's last version: a disabled trigger, or
 -- session_replication_role = replica, hides a takeover. CASE and OFFSET keep the planner from
--- starting at the job table. In a crash loop, a dead worker's job is listed only after a delay.
+-- starting at the job table, and from repeating the doubt for each use. In a crash loop, a dead
+-- worker's job is listed only after a delay.
 -- Define: running
 SELECT a.id,
        CASE WHEN r.is_current THEN a.generation::text::bigint ELSE -j.xmin::text::bigint END,
@@ -153,8 +167,9 @@ SELECT a.id,
          WHEN s.is_dead IS NOT TRUE THEN @shared_doubt@
          WHEN a.edits IS NOT NULL AND @shared_doubt@ IS NOT NULL THEN @shared_doubt@
          WHEN NOT coalesce(@takers_finish@, i.incarnation_status IS DISTINCT FROM 0) THEN 'handoff'
-         WHEN NOT @can_fail@
-         THEN @home@.@prefix@_limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END) AS d (doubt)
+         WHEN NOT @can_fail@ AND (a.deaths + 1 >= @max_deaths@ OR (SELECT @home@.@prefix@_has_stops()))
+         THEN @home@.@prefix@_limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END
+                    OFFSET 0) AS d (doubt)
  WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
     OR @retry_at@ <= statement_timestamp()
 
@@ -194,11 +209,21 @@ NOT EXISTS (SELECT FROM @home@.@records@ AS a
 jsonb_build_object('others_fail', @settings@::jsonb ->> 'on_death' = 'fail' OR NOT @can_requeue@,
                           'others_lose_attempt', true)
 
+-- Define: note_requeue
+UPDATE @home@.@records@
+     SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END
+   WHERE id = ql3_id
+
+-- Form: column
+-- Include: table-column
+-- Form: any
+
 -- Section: install
 -- Include: relocate
 
 -- Include: attach-time
 
+-- Form: trigger
 CREATE TABLE IF NOT EXISTS @home@.@records@ (
   id         @id_type@ PRIMARY KEY,
   keys       text[],                -- the key's values, unless the ID is the key itself
@@ -221,6 +246,9 @@ ALTER TABLE @home@.@records@
   ADD COLUMN IF NOT EXISTS time_zone text,    -- of the taker
   ADD COLUMN IF NOT EXISTS backend integer;  -- its session
 CREATE INDEX IF NOT EXISTS @prefix@_attempts_taken_at ON @home@.@records@ (taken_at, id);
+-- Form: column
+@create_records@
+-- Form: any
 
 -- What was recorded under another key, or another meaning of "running", is no evidence.
 DO $$
@@ -229,7 +257,9 @@ DECLARE
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM @meaning@ THEN
     DELETE FROM @home@.@records@;
+-- Form: trigger
     DROP TABLE IF EXISTS @home@.@prefix@_endings, @home@.@prefix@_takes;
+-- Form: any
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, @meaning@);
   END IF;
   IF pg_typeof((NULL::@home@.@records@).id) <> '@id_type@'::regtype THEN
@@ -256,6 +286,7 @@ SELECT CASE WHEN pg_catalog.octet_length(key) OPERATOR(pg_catalog.<=) 200
                    pg_catalog.convert_to(key, pg_catalog.getdatabaseencoding())), 'hex') END
 $$;
 
+-- Form: trigger
 -- Revision 3 had this function.
 DO $$
 BEGIN
@@ -321,6 +352,14 @@ BEGIN
      WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
 END $$;
 
+-- Form: any
+-- Without a stop, the source need not call the next function for each job of a dead worker.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_has_stops() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM @home@.@prefix@_stops);
+END $$;
+
 -- Why a dead worker's job is left for the operator, if there is no --fail.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_limit_doubt(
   worker text, job_id text, taken_at timestamptz, deaths integer)
@@ -332,6 +371,7 @@ BEGIN
               WHEN stop IS DISTINCT FROM 'spared' AND deaths + 1 >= @max_deaths@ THEN 'crash loop' END;
 END $$;
 
+-- Form: trigger
 -- The position of the holder that the source names. It is a dead one only if all are dead. A
 -- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
 -- the job.
@@ -351,13 +391,17 @@ BEGIN
      LIMIT 1);
 END $$;
 
+-- Form: any
 CREATE OR REPLACE FUNCTION @home@.@prefix@_advice(doubt text, changed text[]) RETURNS text
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
+-- Form: trigger
   columns constant text := (SELECT string_agg(quote_ident(name), ',')
                               FROM unnest(@ignored_columns@::text[] || changed) AS name);
+-- Form: any
 BEGIN
   RETURN CASE
+-- Form: trigger
     WHEN doubt = 'taken' THEN
       'The process that took this job was not started by ql3 run, or its tag did not reach the '
       'database.'
@@ -381,15 +425,28 @@ BEGIN
     WHEN doubt = 'edited' THEN
       'The worker that took this job is not known to be alive. Another worker has changed the job, '
       'and may have taken it over. Requeue it if that worker only edits jobs.'
-    WHEN doubt = 'overrun' THEN
-      'The job has overrun --max-runtime twice, and its worker was stopped. Without --fail, it is '
-      'left for the operator.'
     WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded, for example while triggers were disabled.'
     WHEN doubt = 'handoff' THEN
       'The process that took this job has ended, but it may have handed the job on: no job has yet '
       'been finished by the process that took it.'
+-- Form: column
+    WHEN doubt = 'unnamed' THEN format(
+      'Column %I does not name one worker of ql3 run. Put the environment variable QL3_WORKER in it.',
+      @worker_column@)
+    WHEN doubt = 'undated' THEN
+      'The column of --started is not set, so the job may have been taken after its worker''s end.'
+    WHEN doubt = 'stale' THEN
+      'This job was taken again without a change to --worker or --started, which still name the '
+      'attempt that ql3 has requeued. Every statement that takes a job must set both.'
+    WHEN doubt = 'zone' THEN
+      'The worker has ended, but --started has no time zone, and the job may have been taken later. '
+      'State the zone: @repair@ --started "COLUMN AT TIME ZONE ''NAME''"'
+-- Form: any
+    WHEN doubt = 'overrun' THEN
+      'The job has overrun --max-runtime twice, and its worker was stopped. Without --fail, it is '
+      'left for the operator.'
     WHEN doubt = 'crash loop' THEN
       'The worker has died, and the job has reached --max-deaths (@max_deaths@). Without --fail, it '
       'is left for the operator.'
@@ -422,6 +479,7 @@ EXCEPTION WHEN OTHERS THEN
   RETURN NULL;
 END $$;
 
+-- Form: trigger
 -- Whether the table is small, or has an index for --running. The settings undo the reader's.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_scan_is_cheap() RETURNS boolean LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET enable_seqscan = on SET enable_bitmapscan = on
@@ -442,6 +500,9 @@ END $$;
 
 -- Include: record
 
+-- Form: column
+-- Include: column
+-- Form: any
 -- Include: source
 
 -- Include: stops
@@ -467,7 +528,7 @@ DECLARE
   ql3_keys text[];
   ql3_deaths integer;
   ql3_time_zone text;
-  ql3_is_last boolean;
+  ql3_is_last boolean := false;
   ql3_is_running boolean;
   worker_state text;
   stop text;
@@ -482,7 +543,16 @@ BEGIN
     FROM (@attempts@) AS a
    WHERE a.id = ql3_id LIMIT 1;
   PERFORM FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE;
-  SELECT incarnation_state INTO worker_state FROM @source@
+  -- This reads the source, with one check for damage in a batch of jobs.
+  IF current_setting('@cache@_intact', true) IS DISTINCT FROM 'on' THEN
+    PERFORM @home@.@prefix@_intact(false), set_config('@cache@_intact', 'on', true);
+  END IF;
+  SELECT incarnation_state INTO worker_state
+-- Form: trigger
+    FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
+-- Form: column
+    FROM @wanted_job@
+-- Form: any
    WHERE id = ql3_id AND run_id = judged_run::bigint AND lost_at = judged_lost_at;
   -- A write by a holder starts no generation, but shows that it has outlived its wrapper.
   IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')
@@ -491,26 +561,23 @@ BEGIN
   END IF;
 
   stop := @stop_effect@;
-  IF ql3_deaths = 0 THEN
-    DELETE FROM @home@.@prefix@_deaths WHERE job_id = judged_id;
-  END IF;
 
   -- The options, and the application's own triggers, use unqualified names. A timestamp column
   -- holds the worker's local time.
   IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
     PERFORM set_config('TimeZone', coalesce(ql3_time_zone, @home@.@prefix@_login_time_zone()), true);
   END IF;
-  SET LOCAL search_path = @search_path@;
-  SELECT (@fail_when@) INTO ql3_is_last FROM @table@ WHERE @is_wanted_row@;
-  SET LOCAL search_path = pg_catalog, pg_temp;
+  IF @can_fail@ THEN
+    SET LOCAL search_path = @search_path@;
+    SELECT (@fail_when@) INTO ql3_is_last FROM @table@ WHERE @is_wanted_row@;
+    SET LOCAL search_path = pg_catalog, pg_temp;
+  END IF;
 
-  death := @home@.@prefix@_count_death(judged_id, ql3_is_last, stop);
+  death := @home@.@prefix@_count_death(judged_id, ql3_is_last, stop, ql3_deaths = 0);
   -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
   must_fail := @can_fail@ AND (death.failed OR ql3_is_last IS TRUE OR NOT @can_requeue@);
   ql3_deaths := greatest(ql3_deaths, death.deaths);
-  UPDATE @home@.@records@
-     SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END
-   WHERE id = ql3_id;
+  @note_requeue@;
 
   SET LOCAL search_path = @search_path@;
   IF must_fail THEN
@@ -527,9 +594,14 @@ BEGIN
       MESSAGE = format('the job still matches --running after %s',
                        CASE WHEN must_fail THEN '--fail' ELSE '--requeue' END);
   END IF;
+-- Form: trigger
   IF must_fail THEN
     DELETE FROM @home@.@records@ WHERE id = ql3_id;
   END IF;
+-- Form: column
+  UPDATE @home@.@records@ SET row_xmin = @home@.@prefix@_row_xmin(judged_id, keys)
+   WHERE id = ql3_id AND NOT must_fail;
+-- Form: any
   IF must_fail OR current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
   END IF;
@@ -546,11 +618,14 @@ DECLARE
 BEGIN
   EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L',
                  '@transition@', settings);
+-- Form: trigger
   EXECUTE format('COMMENT ON FUNCTION %s() IS %L', '@home@.@prefix@_taken', settings);
+-- Form: any
 END $$;
 
 -- Include: close
 
+-- Form: trigger
 -- Section: finish
 -- Records the jobs that are already running. The sort completes the scan before the first insert,
 -- so that no worker waits for it.

@@ -24,11 +24,18 @@ constexpr const char* no_incarnations =
 constexpr const char* no_takers =
     "SELECT '' AS id, '' AS role, '' AS client_name, NULL::inet AS client_addr, 0 AS backend,"
     " '' AS incarnation, '' AS worker, now() AS noted_at WHERE false";
+// A tag without a role has no incarnation that counts.
+constexpr const char* named_takers =
+    "SELECT '' AS id, substr(incarnation, 22) AS role, tag AS client_name,"
+    " NULL::inet AS client_addr, 0 AS backend, incarnation, worker, started_at AS noted_at"
+    " FROM @home@.@prefix@_recent_workers()";
 
 std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& queue) {
   const bool has_wrappers = reader.has_table(queue, "incarnations");
   const bool has_takers = reader.has_table(queue, "takers");
   const std::string taker = has_takers ? inspect::QueueReader::section(queue, "taker") : "";
+  const char* const other_takers =
+      queue.preset.form == presets::Form::column ? named_takers : no_takers;
   std::string uncovered = queue.installed_revision >= presets::first_revision_with_home
                               ? "SELECT * FROM @source@"
                               : "SELECT * FROM @schema@.@view_name@";
@@ -37,7 +44,7 @@ std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& 
   return watch::fill_script(
       fleet_query,
       {{"incarnations", has_wrappers ? "TABLE @home@.@prefix@_incarnations" : no_incarnations},
-       {"takers", has_takers ? "TABLE @home@.@prefix@_takers" : no_takers},
+       {"takers", has_takers ? "TABLE @home@.@prefix@_takers" : other_takers},
        {"taker", taker.empty() ? "worker" : taker},
        {"uncovered", uncovered}});
 }
@@ -75,6 +82,7 @@ std::string tag_in(const std::string& name) {
 Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
   const nlohmann::json found = reader.rows(queue, fleet_query_for(reader, queue)).at(0);
   Fleet fleet;
+  fleet.reads_names = queue.preset.form == presets::Form::column;
   for (const nlohmann::json& row : found.at("wrappers"))
     fleet.wrappers.push_back(wrapper_of(row, queue));
   for (const nlohmann::json& row : found.at("takers")) {

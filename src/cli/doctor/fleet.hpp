@@ -57,6 +57,7 @@ struct Fleet {
   std::vector<Wrapper> wrappers;
   std::vector<Taker> takers;  // newest first
   std::vector<UncoveredJobs> running;
+  bool reads_names = false;  // there is no trigger, and the takers are the names in the job table
 };
 
 inline constexpr std::int64_t uncovered_jobs_max = 10'000;

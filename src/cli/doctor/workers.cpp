@@ -19,6 +19,7 @@ namespace {
 // A worker that connects for each job is between two sessions most of the time.
 constexpr double departed_taker_seconds = 600;
 constexpr const char* wrap_fix = "start it with ql3 run --presume-dead 60s -- COMMAND";
+constexpr const char* name_fix = "start it with ql3 run, and put QL3_WORKER in its name";
 constexpr const char* same_login_fix = "set QL3_DSN to the worker's URL";
 constexpr const char* pooler_fix =
     "set application_name_add_host = 1 in PgBouncer, or pass --trust-pooler to ql3 run";
@@ -190,6 +191,14 @@ class WorkerExamination {
   Finding examine(const Wrapper& wrapper) {
     if (const auto took = latest_takers_.find(wrapper.tag); took != latest_takers_.end()) {
       const Taker& taker = *took->second;
+      if (taker.role.empty()) {
+        return {Severity::fail,
+                "other_role",
+                {},
+                {},
+                "its wrapper's role cannot update the job table, or a second role has its tag",
+                same_login_fix};
+      }
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
       if (taker.has_incarnation) return protection_of(wrapper);
       return {Severity::fail,
@@ -198,6 +207,15 @@ class WorkerExamination {
               {},
               "its tag comes through a pooler, which may leave it to another client",
               pooler_fix};
+    }
+    if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
+      if (wrapper.has_seen_tag) return protection_of(wrapper);
+      return {Severity::warn,
+              "tag_unseen",
+              {},
+              {},
+              "no job has named it yet",
+              "put QL3_WORKER in the worker's name"};
     }
     const Session* own = nullptr;
     const Session* foreign = nullptr;
@@ -279,6 +297,12 @@ class WorkerExamination {
       reported_.insert(label.name);
     } else if (sight != Sight::unseen) {
       if (worker.session != nullptr) report_named(*worker.queue, label, sight);
+    } else if (worker.queue->fleet.reads_names) {
+      reported_.insert(label.name);
+      findings_.push_back(
+          {Severity::fail, "no_wrapper", worker.queue->kind, label.name,
+           fmt::format("took jobs {} under a name without a tag", whole_seconds_ago(taker.age)),
+           name_fix});
     } else {
       reported_.insert(label.name);
       const std::string name = taker.name.empty() || taker.name == label.name

@@ -97,6 +97,9 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {
   InspectionSections sections;
   if (queue.preset.declared) add_inspection_file(presets::custom_table_preset, sections);
+  if (queue.settings.table && queue.preset.form == presets::Form::column) {
+    add_inspection_file("table-column", sections);
+  }
   if (queue.preset.name != presets::custom_table_preset) {
     InspectionSections own;
     add_inspection_file(queue.preset.name, own);

@@ -39,6 +39,13 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "attempt limit, or 5 if it stores none)")
       ->check(CLI::Range(1, 1'000'000));
   add_max_runtime(app, into.max_runtime);
+  CLI::Option* const no_trigger = app.add_flag_callback(
+      "--no-trigger", [&into] { into.form = Form::column; },
+      "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");
+  app.add_flag_callback(
+         "--trigger", [&into] { into.form = Form::trigger; },
+         "undo an earlier --no-trigger or --worker")
+      ->excludes(no_trigger);
 
   TableRequest& table = into.table;
   CLI::Option* const name =
@@ -49,6 +56,10 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   add_sql_option(app, "--running", "CONDITION", table.running,
                  "true while a worker has the job; compares columns with constants");
   add_sql_option(app, "--requeue", "ASSIGNMENTS", table.requeue, "SET list that requeues a job");
+  add_sql_option(app, "--worker", "COLUMN", table.worker,
+                 "the worker's name, which contains $QL3_WORKER; adds no trigger to the table");
+  add_sql_option(app, "--started", "COLUMN", table.started,
+                 "the time at which that worker took the job; needed with --worker");
   add_sql_option(app, "--fail", "ASSIGNMENTS", table.fail,
                  "SET list for a job's last death (default: leave the job to the operator)");
   add_sql_option(app, "--fail-when", "CONDITION", table.fail_when,

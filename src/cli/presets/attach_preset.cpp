@@ -11,6 +11,7 @@
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/request.hpp"
 #include "cli/presets/table/trial.hpp"
+#include "cli/presets/table/worker_columns.hpp"
 #include "client/store_error.hpp"
 #include "core/limits.hpp"
 
@@ -28,6 +29,14 @@ void apply_request(const AttachRequest& request, Queue& queue) {
     }
     settings.kind = request.kind;
   }
+  if (request.form && !queue.preset.declared) {
+    queue.preset = load_preset(queue.preset.name, *request.form);
+    if (queue.preset.form != request.form) {
+      throw std::invalid_argument(
+          fmt::format("--no-trigger: {} stores no name that a worker can put QL3_WORKER in",
+                      queue.preset.name));
+    }
+  }
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
@@ -39,6 +48,7 @@ void apply_request(const AttachRequest& request, Queue& queue) {
     if (settings.fail_on_death) log::warn("--max-deaths has no effect with --on-death fail");
     settings.max_deaths = request.max_deaths;
   }
+  if (settings.table && settings.max_runtime.count() != 0) require_exact_start(*settings.table);
 }
 
 void check_other_queues(const std::vector<Queue>& all, const AttachRequest& request,
@@ -142,7 +152,7 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
                           const AttachRequest& request, const Consent& consent) {
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
-      !request.objects.empty() || request.allow_published || request.max_runtime) {
+      !request.objects.empty() || request.allow_published || request.max_runtime || request.form) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -200,6 +210,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
       merged_options(settings.table->options, request.table) != settings.table->options) {
     return true;
   }
+  if (request.form && request.form != installed.preset.form) return true;
   return (request.max_deaths && request.max_deaths != settings.max_deaths) ||
          request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;
 }

@@ -16,6 +16,8 @@ namespace ql3::cli::presets {
 struct TableRequest {
   std::string name;
   std::optional<std::string> running;
+  std::optional<std::string> worker;
+  std::optional<std::string> started;
   std::optional<std::string> requeue;
   std::optional<std::string> fail;
   std::optional<std::string> fail_when;
@@ -40,7 +42,8 @@ struct AttachRequest {
   std::optional<Milliseconds> max_runtime;  // 0: off
   std::string on_death;
   std::optional<bool> trust_pooler;
-  std::string objects;  // own-schema or queue-schema
+  std::optional<Form> form;  // --trigger or --no-trigger
+  std::string objects;       // own-schema or queue-schema
   bool allow_published = false;
   bool install_only = false;
   LockLimits locks;

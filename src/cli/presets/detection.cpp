@@ -97,6 +97,9 @@ void read_installation(std::string_view comment, bool is_alias, bool has_table, 
     if (settings.own_schema && !is_alias) queue.schema = queue.attached_schema;
     stored.at("revision").get_to(queue.installed_revision);
     queue.settings = std::move(settings);
+    if (stored.value("no_trigger", false)) {
+      queue.preset = load_preset(queue.preset.name, Form::column);
+    }
   } catch (const nlohmann::json::exception&) {
     // Revision 1 wrote no comment.
     if (is_alias && (has_table || queue.schema == queue.preset.default_schema)) {

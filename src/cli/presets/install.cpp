@@ -36,11 +36,6 @@ void retry_while_locked(const Queue& queue, const LockLimits& limits,
       step();
       return;
     } catch (const StoreError& error) {
-      if (error.server().message.starts_with("triggers are not supported on")) {
-        throw StoreError("55000", {"Citus does not allow the preset's triggers on this table",
-                                   error.server().message,
-                                   "Write a source view and a transition function instead."});
-      }
       const StoreCode code = error.code();
       if (code != StoreCode::locked && code != StoreCode::cancelled &&
           code != StoreCode::conflict) {

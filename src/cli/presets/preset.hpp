@@ -2,14 +2,22 @@
 // the file format.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cli/presets/table/job_table.hpp"
 
 namespace ql3::cli::presets {
+
+// How a source finds the worker of a job.
+enum class Form : std::uint8_t {
+  trigger,  // a trigger records the tag of the session that takes it
+  column    // the job's row has the tag in its worker's name
+};
 
 struct Preset {
   std::string name;  // "pg-boss"
@@ -17,6 +25,8 @@ struct Preset {
   // A file without sections is a complete script with "-- Undo:" lines, the format of ql3 1.0.
   // Only `install` and `remove` are set, and they run as they are.
   bool is_script = false;
+  Form form = Form::trigger;
+  bool has_column_form = false;
   int revision = 0;
   std::string releases;
   std::string default_schema;
@@ -28,10 +38,11 @@ struct Preset {
   std::string index_name;  // empty if the queue's table needs no index
   std::string index_definition;
   std::vector<std::string> objects;       // what `install` creates in the preset's home
-  std::vector<std::string> retired;       // objects of earlier revisions
+  std::vector<std::string> retired;       // objects of earlier revisions, or of the other form
   std::optional<int> default_max_deaths;  // for queues that store no attempt limit
   // Set if the preset only declares the options of --table. See preset_for_table().
   std::optional<TableOptions> declared;
+  std::pair<std::string, std::string> column_options;  // its --worker and --started
 
   // Templates, with their includes and definitions expanded.
   std::string notes;
@@ -48,16 +59,18 @@ struct Preset {
 };
 
 // The template queues/common/NAME.sql, with its includes expanded.
-std::string common_template(const std::string& name);
+std::string common_template(const std::string& name, Form form = Form::trigger);
 
 // Sorted.
 std::vector<std::string> preset_names();
 
-// Ignores case and separators. Throws std::invalid_argument, which lists the known names.
-Preset load_preset(const std::string& name);
+// Ignores case and separators. Throws std::invalid_argument, which lists the known names. A preset
+// without a column form is returned in its trigger form.
+Preset load_preset(const std::string& name, Form form = Form::trigger);
 
 // The table template for one table. `name` is a declaration's, or else custom_table_preset.
-Preset preset_for_table(const std::string& name, const std::string& kind, const std::string& table);
+Preset preset_for_table(const std::string& name, const std::string& kind, const std::string& table,
+                        const TableOptions& options);
 
 // Returns whether `from` occurred.
 bool replace_in_template(std::string& text, std::string_view from, std::string_view to);

@@ -19,6 +19,10 @@ namespace {
 constexpr std::string_view script_start = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = pg_catalog, pg_temp;
 SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
 )";
 
 constexpr std::string_view maintenance_lock = R"(
@@ -111,6 +115,15 @@ std::string name_array(const std::vector<std::string>& names) {
   return fmt::format("'{{{}}}'::name[]", fmt::join(names, ", "));
 }
 
+// What to do where a trigger cannot work.
+std::string column_remedy(const Preset& preset) {
+  if (preset.has_column_form)
+    return "Put QL3_WORKER in the name of each worker, and add --no-trigger.";
+  return fmt::format(
+      "Have each worker write QL3_WORKER into a column, and {}--worker COLUMN --started COLUMN.",
+      preset.declared ? "add " : "attach with --table and ");
+}
+
 std::map<std::string, std::string> placeholders_of(const Queue& queue) {
   const Preset& preset = queue.preset;
   const Settings& settings = queue.settings;
@@ -165,6 +178,7 @@ std::map<std::string, std::string> placeholders_of(const Queue& queue) {
       {"@home_changes@", queue.installed_home != queue.home() ? "true" : "false"},
       {"@settings@", sql_literal(installation_comment(queue))},
       {"@repair@", repair_command(queue)},
+      {"@column_remedy@", column_remedy(preset)},
       {"@releases@", preset.releases},
       {"@columns@", fmt::format("{}", fmt::join(preset.columns, ", "))},
       {"@max_deaths@", max_deaths},
@@ -241,6 +255,9 @@ std::string damage_script(const Queue& queue) {
 
 std::string install_script(const Queue& queue, RunAs run_as, Milliseconds lock_limit) {
   const Preset& preset = queue.preset;
+  // Without a trigger, no writer of the job table uses ql3's objects.
+  const bool has_trigger = preset.form == Form::trigger;
+  const std::string first = has_trigger ? std::string(lock_if_in_use) : "";
   std::string locked = "LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;\n" + preset.triggers;
   if (!preset.index_name.empty()) {
     locked += fmt::format(
@@ -248,12 +265,13 @@ std::string install_script(const Queue& queue, RunAs run_as, Milliseconds lock_l
         "CREATE INDEX IF NOT EXISTS {} ON @table@\n  {};\n",
         preset.index_name, preset.index_definition);
   }
+  const std::string last =
+      fmt::format(remaining_limit, lock_limit.count()) + as_table_owner(run_as, locked);
   return render(
       queue,
-      fmt::format("{}{}{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock,
+      fmt::format("{}{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock,
                   fmt::format(limit_if_in_use, lock_limit.count()), common_template("prepare"),
-                  as_table_owner(run_as, std::string(lock_if_in_use) + preset.install),
-                  fmt::format(remaining_limit, lock_limit.count()), as_table_owner(run_as, locked),
+                  as_table_owner(run_as, first + preset.install), has_trigger ? last : "",
                   queue.settings.own_schema ? "" : common_template("drop-schema")));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <utility>
 
 #include "cli/log.hpp"
 #include "cli/run/tag_url.hpp"
@@ -27,6 +28,7 @@ void TagCheck::run(TableGroup tables, bool is_pooled) {
   keeps_session_ = sessions.lasting;
   if (age >= wait_without_session || warned_) next_ = now + wait_without_session;
   if (arrived_) return;
+  if (std::ranges::all_of(tables, &IncarnationTable::reads_names)) return look_for_name(tables);
 
   const bool is_overdue =
       age >= wait_without_session ||
@@ -40,6 +42,20 @@ void TagCheck::run(TableGroup tables, bool is_pooled) {
     report_arrival(sessions, is_pooled);
   } else if (is_overdue && !warned_) {
     report_absence(sessions);
+  }
+}
+
+// A session's tag says nothing here. Each look reads the running jobs, so they become rarer.
+void TagCheck::look_for_name(TableGroup tables) {
+  const Clock::Length age = BootClock::now() - launch_.self.started;
+  if (age < next_look_) return;
+  next_look_ = 2 * age + std::chrono::seconds(1);
+  arrived_ = std::ranges::any_of(
+      tables, [this](const IncarnationTable& table) { return registry_.has_job(table.name); });
+  if (arrived_) {
+    log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+  } else if (age >= wait_without_session && !std::exchange(warned_, true)) {
+    log::info("no running job has named the worker yet; it must put QL3_WORKER in its own name");
   }
 }
 

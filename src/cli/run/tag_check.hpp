@@ -24,6 +24,7 @@ class TagCheck {
   bool keeps_session() const { return keeps_session_; }
 
  private:
+  void look_for_name(TableGroup tables);
   void report_arrival(const TaggedSessions& sessions, bool is_pooled) const;
   void report_absence(const TaggedSessions& sessions);
 
@@ -33,6 +34,7 @@ class TagCheck {
   bool keeps_session_ = false;
   bool warned_ = false;
   Clock::Time next_ = {};
+  Clock::Length next_look_ = {};  // as an age of the wrapper
 };
 
 }  // namespace ql3::cli::wrapper

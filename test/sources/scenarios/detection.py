@@ -7,7 +7,7 @@ OTHER_COLUMNS = {"laravel": "jobs DROP available_at", "db_scheduler": "scheduled
 
 
 @scenario(only("watch", because="ql3 supervise detects no queue"),
-          lambda source, _: "--table is never detected" if source.watch_options else None,
+          lambda source, _: "--table is never detected" if source.kind == "tasks" else None,
           ci=["db_scheduler", "delayed_job", "django_tasks_db", "laravel", "pgqueuer"])
 def by_columns(site):
     site.has(site.ql3("watch", "--dry-run"), f"ql3_queue_{site.kind}", "the queue is detected")

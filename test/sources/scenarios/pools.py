@@ -50,7 +50,7 @@ def lines_of(site, name):
     return len(path.read_text().split()) if path.exists() else 0
 
 
-@scenario(only("tasks", "solid_queue", because=FORKS + ", and a job that names its PID"), ci=["tasks", "solid_queue"])
+@scenario(only("tasks", "tasks_no_trigger", "solid_queue", because=FORKS + ", and a job that names its PID"), ci=["tasks", "solid_queue"])
 def named_child_is_recovered(site):
     supervise_with_pids(site)
     site.add("lost", "kept")

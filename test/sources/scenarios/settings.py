@@ -1,7 +1,7 @@
 """The application's isolation level and time zone hold."""
 
 from presets.batches import BATCHES
-from suite import only, scenario
+from suite import needs_trigger, only, scenario
 from suite.sessions import SessionWorker
 
 PLANS = ("enable_seqscan = off", "enable_indexscan = off; SET enable_bitmapscan = off")
@@ -25,7 +25,7 @@ def cycle_of_table(site, worker, job):
     worker.finish(job)
 
 
-@scenario(ci=["graphile_worker", "river", "laravel", "tasks"])
+@scenario(needs_trigger, ci=["graphile_worker", "river", "laravel", "tasks"])
 def serializable(site):
     """Without a predicate lock on a table that other workers write, ql3 can be part of no conflict."""
     site.supervise()

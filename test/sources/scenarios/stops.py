@@ -3,13 +3,13 @@
 import signal
 
 from release import build_cli
-from suite import needs_slots, only, scenario, send, until
+from suite import needs_slots, needs_trigger, only, scenario, send, until
 
 QUICK = ("--no-freeze", "--lease", "6s")
 PATIENT = ("--no-freeze", "--lease", "18s")
 
 
-@scenario(lambda source, _: "release 1.1.0 cannot tag a JDBC URL" if source.kind == "db_scheduler" else None)
+@scenario(lambda source, _: "release 1.1.0 cannot tag a JDBC URL" if source.kind == "db_scheduler" else None, needs_trigger)
 def wrapper_of_1_1_0(site):
     site.supervise()
     worker = site.hold("old", "job", options=PATIENT, program=build_cli("eea99a7"))

@@ -35,7 +35,7 @@ class Cell:
     mode: str
 
     def __str__(self):
-        return f"{self.scenario.name} {self.source.kind} {self.mode}"
+        return f"{self.scenario.name} {self.source.name} {self.mode}"
 
     def obstacle(self):
         return next(filter(None, (rule(self.source, self.mode) for rule in self.scenario.unless)), None)
@@ -55,11 +55,15 @@ def scenario(*unless, ci=None):
 
 def only(*names, because):
     """Limits a scenario to these kinds, or to this mode."""
-    return lambda source, mode: None if source.kind in names or mode in names else because
+    return lambda source, mode: None if source.name in names or mode in names else because
 
 
 def only_tables(source, _):
-    return None if source.is_table else "the preset does not use the options and holders of --table"
+    return None if source.is_table and source.has_trigger else "the preset does not use the options and holders of --table"
+
+
+def needs_trigger(source, _):
+    return None if source.has_trigger else "only a trigger sees the session that takes a job"
 
 
 def needs_slots(source, _):
@@ -77,15 +81,16 @@ def cells_of(each):
 def ci_cells(each):
     """A checksum of the names chooses, so that a new scenario changes no other's cell."""
     cells = [cell for cell in cells_of(each) if not cell.obstacle()]
-    kinds = dict.fromkeys(cell.source.kind for cell in cells) if each.ci == "all" else each.ci
-    groups = [[cell for cell in cells if cell.source.kind == kind] for kind in kinds] if kinds else [cells]
+    kinds = dict.fromkeys(cell.source.name for cell in cells) if each.ci == "all" else each.ci
+    groups = ([[cell for cell in cells if cell.source.name == kind] for kind in kinds] if kinds
+              else [[cell for cell in cells if cell.source.has_trigger] or cells])
     return [group[zlib.crc32(str(group[0]).encode()) // 7 % len(group)] for group in groups]
 
 
 def select(words, everything):
     """Words name scenarios, their files, sources and modes. A part that no word names is unrestricted."""
     def parts(cell):
-        return {cell.scenario.name, *cell.scenario.name.split(".")}, {cell.source.kind, cell.source.preset}, {cell.mode}
+        return {cell.scenario.name, *cell.scenario.name.split(".")}, {cell.source.name, cell.source.name.replace("_", "-")}, {cell.mode}
 
     cells = [cell for each in SCENARIOS for cell in (cells_of if everything else ci_cells)(each)]
     known = [set().union(*names) for names in zip(*(parts(cell) for each in SCENARIOS for cell in cells_of(each)), strict=True)]

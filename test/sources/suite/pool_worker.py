@@ -13,6 +13,7 @@ import time
 import psycopg2
 
 children, take, name_of, finish = sys.argv[1:]
+NAME = os.environ.get("NAMED") and os.environ["QL3_WORKER"]
 RECYCLES = "RECYCLE" in os.environ
 
 
@@ -51,7 +52,7 @@ def child():
     connection, host, born = connect(), socket.gethostname(), time.monotonic()
     while not (RECYCLES and time.monotonic() > born + 3):
         cursor = connection.cursor()
-        cursor.execute(take, {"count": 1, "name": host, "host": host, "pid": os.getpid()})
+        cursor.execute(take, {"count": 1, "name": NAME or host, "host": host, "pid": os.getpid()})
         for (job,) in cursor.fetchall():
             cursor.execute(name_of, {"id": job})
             run(cursor.fetchone()[0], connection)

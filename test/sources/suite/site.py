@@ -31,6 +31,8 @@ class Server(tap.Throwaway):
         # The server's user can reach this copy of the programs, wherever the source tree is.
         self.programs = Path(Path(self.data, "postmaster.opts").read_text().partition(' "')[0]).parent
         self.proxy = TcpProxy(self)  # JDBC cannot use a socket
+        self.renaming_proxy = TcpProxy(self)  # no tag reaches a session of the sources without a trigger
+        self.renaming_proxy.rewrite = (b"application_name\0ql3:", b"application_name\0pool")
         self.templates, self.lock = set(), threading.Lock()
         self.execute("CREATE ROLE app LOGIN")
 
@@ -39,7 +41,7 @@ class Server(tap.Throwaway):
             connection.cursor().execute(statement)
 
     def template(self, source):
-        name = f"template_{source.kind}"
+        name = f"template_{source.name}"
         with self.lock:
             if name not in self.templates:
                 self.execute(f"DROP DATABASE IF EXISTS {name}")
@@ -85,6 +87,9 @@ class Site:
             "PGHOST": server.host, "PGPORT": server.port, "PGUSER": "app", "PGDATABASE": self.database, "DATABASE_URL": url,
             "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
             "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20"}
+        if not source.has_trigger:
+            self.environment["NAMED"] = "1"
+            self.environment["DATABASE_URL"] = f"postgresql://app@127.0.0.1:{server.renaming_proxy.port}/{self.database}"
 
     def close(self):
         for process in self.processes:

@@ -8,7 +8,7 @@ for $SLOTS jobs. A job appends $WORKER to the file JOB, and ends when JOB.finish
 """
 
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from presets.batches import BATCHES
@@ -31,6 +31,11 @@ class Source:
     can_fail: bool = True  # ql3 can mark a job as failed
     is_table: bool = False  # it uses queues/common/table.sql
     signs_once: bool = False  # its jobs append to their file at the start, instead of ten times a second
+    has_trigger: bool = True  # otherwise its workers put $QL3_WORKER in their names
+
+    @property
+    def name(self):
+        return self.kind if self.has_trigger else f"{self.kind}_no_trigger"
 
     @property
     def preset(self):
@@ -38,12 +43,12 @@ class Source:
 
     @property
     def attach_options(self):
-        return ("--preset", self.preset)
+        return ("--preset", self.preset, *(() if self.has_trigger else ("--no-trigger",)))
 
     @property
     def watch_options(self):
         """ql3 watch detects the queue."""
-        return ()
+        return () if self.has_trigger else ("--no-trigger",)
 
     @property
     def program(self):
@@ -103,7 +108,8 @@ class Table(Simulated):
     @property
     def attach_options(self):
         return ("--table", self.table, "--running", "status = 'running'", "--requeue", "status = 'queued', run_at = now()",
-                "--fail", "status = 'failed'", "--fail-when", "attempts >= max_attempts", "--type", "'hold'")
+                "--fail", "status = 'failed'", "--fail-when", "attempts >= max_attempts", "--type", "'hold'",
+                *(() if self.has_trigger else ("--worker", "locked_by", "--started", "locked_at")))
 
     @property
     def watch_options(self):
@@ -218,3 +224,16 @@ SOURCES = (
         name_of="SELECT name FROM tasks WHERE id = %(id)s",
         finish="UPDATE tasks SET status = 'done' WHERE id = ANY (%(ids)s)"),
 )
+
+
+def without_trigger(kind, **changes):
+    return replace(next(source for source in SOURCES if source.kind == kind), has_trigger=False, **changes)
+
+
+SOURCES += (
+    without_trigger("oban"),
+    without_trigger("river"),
+    without_trigger(
+        "tasks",
+        schema=f"{SOURCES[-1].schema}; ALTER TABLE tasks ADD locked_by text, ADD locked_at timestamptz",
+        take=SOURCES[-1].take.replace("attempts + 1", "attempts + 1, locked_by = %(name)s, locked_at = now()")))

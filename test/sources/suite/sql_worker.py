@@ -1,4 +1,7 @@
-"""sql_worker.py SLOTS TAKE NAME_OF FINISH: a worker that knows nothing of ql3. sources.py describes the statements."""
+"""sql_worker.py SLOTS TAKE NAME_OF FINISH: a worker that knows nothing of ql3, except with $NAMED.
+
+sources.py describes the statements.
+"""
 
 import os
 import signal
@@ -18,8 +21,9 @@ def work():
     connection.autocommit = True
     cursor = connection.cursor()
     host = socket.gethostname()
+    own_name = f"{os.environ.get('QL3_WORKER', '')}0@{host}" if os.environ.get("NAMED") else host
     while not stopping.wait(0.2):
-        cursor.execute(take, {"count": 1, "name": host, "host": host, "pid": os.getpid()})
+        cursor.execute(take, {"count": 1, "name": own_name, "host": host, "pid": os.getpid()})
         for (job,) in cursor.fetchall():
             cursor.execute(name_of, {"id": job})
             (name,) = cursor.fetchone()

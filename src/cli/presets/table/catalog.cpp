@@ -12,6 +12,7 @@
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "cli/presets/table/worker_columns.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::presets {
@@ -203,11 +204,18 @@ void describe_table(Connection& connection, const TableName& name, JobTable& tab
   for (const std::string& each : assigned_columns(split_sql("--requeue", options.requeue))) {
     changing.insert(each);
   }
+  ColumnNames holder;
+  if (!options.worker.empty()) {
+    const WorkerColumns named = worker_columns(options, columns);
+    holder = {named.worker.name, named.started.name};
+    changing.insert(holder.begin(), holder.end());
+  }
   table.key = choose_key(connection, name, columns, changing);
   warn_if_still_running("--requeue", options.requeue, running);
   warn_if_still_running("--fail", options.fail, running);
 
   ColumnNames needed = running;
+  needed.merge(holder);
   needed.merge(names_in("--requeue", options.requeue));
   needed.merge(names_in("--fail", options.fail));
   needed.merge(names_in("--fail-when", options.fail_when));

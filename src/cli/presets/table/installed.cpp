@@ -71,8 +71,9 @@ std::optional<Queue> read_table_comment(std::string_view comment, std::string_vi
       return std::nullopt;
     }
     table_placeholders(*queue.settings.table, "", "");
-    queue.preset = preset_for_table(stored.at("preset").get<std::string>(), kind,
-                                    stored.at("table").get<std::string>());
+    queue.preset =
+        preset_for_table(stored.at("preset").get<std::string>(), kind,
+                         stored.at("table").get<std::string>(), queue.settings.table->options);
     stored.at("revision").get_to(queue.installed_revision);
     stored.at("schema").get_to(queue.schema);
     queue.attached_schema = queue.schema;
@@ -113,6 +114,10 @@ void find_attached_tables(Connection& connection, std::vector<Queue>& queues) {
 
 nlohmann::json table_as_json(const JobTable& table) {
   nlohmann::json stored = table;
+  if (!table.options.worker.empty()) {
+    stored["options"]["worker"] = table.options.worker;
+    stored["options"]["started"] = table.options.started;
+  }
   // Comments of earlier releases lack these two.
   if (!table.options.waiting.empty()) {
     stored["options"]["waiting"] = table.options.waiting;
@@ -133,6 +138,8 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
   if (stored.contains("job_table")) {
     TableOptions& options = settings.table.emplace(stored["job_table"].get<JobTable>()).options;
+    options.worker = stored["job_table"]["options"].value("worker", "");
+    options.started = stored["job_table"]["options"].value("started", "");
     options.waiting = stored["job_table"]["options"].value("waiting", "");
     options.due = stored["job_table"]["options"].value("due", "");
     options.pid = stored["job_table"]["options"].value("pid", "");

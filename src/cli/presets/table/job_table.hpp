@@ -16,6 +16,8 @@ struct TableOptions {
   std::string type;
   std::string ignore_columns;
   bool inserter_runs = false;
+  std::string worker = {};
+  std::string started = {};
   std::string waiting = {};
   std::string due = {};
   std::string pid = {};

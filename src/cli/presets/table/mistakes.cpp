@@ -90,6 +90,9 @@ std::vector<std::string> idle_options(const Settings& settings, const TableOptio
   } else if (settings.max_deaths == 1) {
     notes.emplace_back("--requeue never runs after a death, because --max-deaths is 1");
   }
+  if (!options.worker.empty() && (options.inserter_runs || !options.ignore_columns.empty())) {
+    notes.emplace_back("--ignore-columns and --inserter-runs have no effect with --worker");
+  }
   const std::vector<SqlToken> running = split_sql("--running", options.running);
   for (const std::string& name : ignored_columns(options)) {
     const auto is_column = [&](const SqlToken& each) {

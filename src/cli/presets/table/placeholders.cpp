@@ -11,6 +11,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/condition.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "cli/presets/table/worker_columns.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::presets {
@@ -67,6 +68,12 @@ class KeySql {
     return fmt::format("{}", fmt::join(parts, " AND "));
   }
 
+  std::string columns(std::string_view row, std::string_view suffix) const {
+    std::vector<std::string> parts;
+    for (const TableColumn& column : key_) parts.push_back(column_of(row, column).append(suffix));
+    return fmt::format("{}", fmt::join(parts, ", "));
+  }
+
  private:
   std::string texts(std::string_view row) const {
     std::vector<std::string> parts;
@@ -97,6 +104,10 @@ std::string required_columns(const JobTable& table) {
     required.push_back({{"name", column.name}, {"types", compatible_types(column)}});
   }
   for (const TableColumn& column : table.columns) required.push_back({{"name", column.name}});
+  if (!table.options.worker.empty()) {
+    const TableColumn started = worker_columns(table.options, table.columns).started;
+    required.push_back({{"name", started.name}, {"types", compatible_types(started)}});
+  }
   return sql_literal(required.dump());
 }
 
@@ -199,7 +210,18 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
       {"@has_pid@", boolean(!options.pid.empty())},
       {"@pid@", sql_or("--pid", options.pid, "NULL")},
       {"@type@", sql_or("--type", options.type, "NULL")}};
-  for (const std::string_view row : {"NEW", "OLD", "j", ""}) {
+  if (!options.worker.empty()) {
+    const WorkerColumns named = worker_columns(options, table.columns);
+    values.insert({{"@worker_name@", named.worker_sql},
+                   {"@worker_column@", sql_literal(named.worker.name)},
+                   {"@start_time@", named.started_sql},
+                   {"@start_zone@", named.zone.empty() ? "NULL" : named.zone},
+                   {"@zone_is_known@", boolean(named.is_exact())},
+                   {"@key_columns@", key.columns("j", "")},
+                   {"@key_descending@", key.columns("j", " DESC")},
+                   {"@key_size@", std::to_string(table.key.size())}});
+  }
+  for (const std::string_view row : {"NEW", "OLD", "job", "j", ""}) {
     values[fmt::format("@running:{}@", row)] =
         qualified_condition(options.running, table.columns, row);
     values[fmt::format("@id:{}@", row)] = key.id(row);

@@ -118,6 +118,30 @@ TableOptions declared_options(const Preset& preset, const TableName& table) {
   return options;
 }
 
+void choose_table_form(const AttachRequest& request, const std::string& preset,
+                       TableOptions& options) {
+  if (request.form == Form::trigger && !request.table.worker.value_or("").empty()) {
+    throw OptionError("--trigger", "it excludes --worker");
+  }
+  if (request.form == Form::trigger || request.table.worker == "") {
+    options.worker = options.started = "";
+  }
+  if (request.form == Form::column && options.worker.empty()) {
+    const auto [worker, started] = preset_for_table(preset, "", "", options).column_options;
+    if (worker.empty()) {
+      throw OptionError("--no-trigger",
+                        "ql3 knows no column of this table that a worker can put QL3_WORKER in; "
+                        "name it with --worker COLUMN --started COLUMN");
+    }
+    options.worker = worker;
+    if (options.started.empty()) options.started = started;
+  }
+  if (options.worker.empty() != options.started.empty()) {
+    throw OptionError(options.started.empty() ? "--worker" : "--started",
+                      "--worker and --started must be given together");
+  }
+}
+
 void require_outcome(const TableOptions& options, const AttachRequest& request) {
   if (options.requeue.empty() && options.fail.empty()) {
     throw OptionError("--requeue", "it is required, unless --fail is given");
@@ -141,6 +165,8 @@ void require_outcome(const TableOptions& options, const AttachRequest& request) 
 
 TableOptions merged_options(TableOptions options, const TableRequest& request) {
   options.running = request.running.value_or(options.running);
+  options.worker = request.worker.value_or(options.worker);
+  options.started = request.started.value_or(options.started);
   options.requeue = request.requeue.value_or(options.requeue);
   options.fail = request.fail.value_or(options.fail);
   options.fail_when = request.fail_when.value_or(options.fail_when);
@@ -173,14 +199,15 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
     description.options = declared_options(named, table);
   }
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
-  queue.preset = preset_for_table(preset, queue.settings.kind, table.name);
+  description.options = merged_options(description.options, request.table);
+  choose_table_form(request, preset, description.options);
+  queue.preset = preset_for_table(preset, queue.settings.kind, table.name, description.options);
   if (is_new) queue.settings.max_deaths = queue.preset.default_max_deaths;
   queue.schema = table.schema;
   queue.owner = table.owner;
   queue.table_oid = table.oid;
   queue.has_columns = true;
 
-  description.options = merged_options(description.options, request.table);
   if (description.options.running.empty()) {
     throw OptionError("--running", fmt::format("it is required. Check this guess: {}",
                                                guess_command(database, table, command)));

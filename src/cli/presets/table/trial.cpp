@@ -139,6 +139,9 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   // If this fails, so would every option, and none of them is at fault.
   connection.run(trial_script(queue, run_as, "SELECT;\n"), trial_limit);
   attempt("--running", options.running, planning_of("SELECT FROM @table@ WHERE @running:@"));
+  attempt("--worker", options.worker, planning_of("SELECT @worker_name@ FROM @table@ AS j"));
+  attempt("--started", options.started,
+          "PERFORM now() AT TIME ZONE coalesce(@start_zone@, 'UTC');");
   attempt("--requeue", options.requeue, planning_of("UPDATE @table@ SET @requeue@ WHERE true"));
   attempt("--fail", options.fail, planning_of("UPDATE @table@ SET @fail@ WHERE true"));
   attempt("--fail-when", options.fail_when, planning_of("SELECT FROM @table@ WHERE (@fail_when@)"));
@@ -167,6 +170,7 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
                                  queue.preset.table, fmt::join(key, ", "), queue.settings.kind);
   for (const auto& [option, value] :
        {std::pair("--running", options.running), std::pair("--requeue", options.requeue),
+        std::pair("--worker", options.worker), std::pair("--started", options.started),
         std::pair("--fail", options.fail), std::pair("--fail-when", options.fail_when),
         std::pair("--then", options.then), std::pair("--ignore-columns", options.ignore_columns),
         std::pair("--waiting", options.waiting), std::pair("--due", options.due),

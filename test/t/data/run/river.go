@@ -1,4 +1,4 @@
-// A worker that knows nothing of ql3. Its argument is the concurrency.
+// A worker that knows nothing of ql3, except with $NAMED. Its argument is the concurrency.
 package main
 
 import (
@@ -42,7 +42,12 @@ func main() {
 	url := os.Getenv("DATABASE_URL") + "?default_query_exec_mode=cache_describe"
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(work))
+	id := ""
+	if os.Getenv("NAMED") != "" {
+		id = os.Getenv("QL3_WORKER")
+	}
 	client := must(river.NewClient(riverpgxv5.New(must(pgxpool.New(ctx, url))), &river.Config{
+		ID:         id,
 		JobTimeout: -1,
 		Queues:     map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: must(strconv.Atoi(os.Args[1]))}},
 		Workers:    workers,

@@ -1,0 +1,205 @@
+-- The definitions of table.sql for --worker and --started. They complete column.sql.
+--
+-- The job's row names its one holder. ql3 keeps a record only of the jobs that it has requeued.
+
+-- Define: job_columns
+id @id_type@, keys text[], worker_name text, lost_at timestamptz, started_at timestamptz
+
+-- Define: start_is_exact
+@zone_is_known@
+
+-- Define: newest_first
+@key_descending@
+
+-- A timestamp column may be in any time zone, and all zones differ by multiples of 15 minutes. So the
+-- start is the latest such reading of `job.ql3_started` that is not in the future. A worker's clock
+-- may be slightly fast.
+-- Define: latest_start
+CASE WHEN @start_is_exact@ OR NOT isfinite(job.ql3_started) THEN job.ql3_started
+         ELSE job.ql3_started + interval '15 minutes' * least(48, floor(
+                (date_part('epoch', statement_timestamp()) + 5 - date_part('epoch', job.ql3_started))
+                / 900)) END
+
+-- Citus would send ql3's functions to the nodes if they were part of the query.
+-- Define: read_jobs
+DECLARE
+  job record;
+BEGIN
+  IF @key_is_id@ AND @start_is_exact@ THEN
+    RETURN QUERY SELECT @id:j@, @keys:j@, @worker_name@, @start_time@, @start_time@
+                   FROM @table@ AS j WHERE @running:j@;
+    RETURN;
+  END IF;
+  FOR job IN
+    SELECT @key_columns@, @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
+      FROM @table@ AS j WHERE @running:j@
+  LOOP
+    id := CASE WHEN @reparse@ THEN @id:job@ END;
+    keys := CASE WHEN @reparse@ THEN @keys:job@ END;
+    worker_name := job.ql3_worker;
+    lost_at := job.ql3_started;
+    started_at := @latest_start@;
+    RETURN NEXT;
+  END LOOP;
+END
+
+-- The ID is the key, or the text of a row with the key's values, unless it is a hash.
+-- Define: read_job
+DECLARE
+  ql3_id constant @id_type@ := ql3_wanted;
+  ql3_keys text[];
+  job record;
+BEGIN
+  IF NOT @key_is_id@ AND ql3_wanted ~ '^[0-9a-f]{64}$' THEN
+    RETURN QUERY SELECT * FROM @home@.@prefix@_job_rows(true) AS j WHERE j.id = ql3_id;
+    RETURN;
+  ELSIF @key_size@ > 1 THEN
+    ql3_keys := ARRAY(
+      SELECT coalesce(field[2], regexp_replace(field[1], E'(["\\\\])\\1', E'\\1', 'g'))
+        FROM regexp_matches(ql3_wanted, '[(,](?:"((?:[^"]|"")*)"|([^",()]+))', 'g') AS field);
+  ELSIF NOT @key_is_id@ THEN
+    ql3_keys := ARRAY[ql3_wanted];
+  END IF;
+  FOR job IN
+    SELECT @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
+      FROM @table@ AS j WHERE @is_wanted_row@ AND @running:j@
+  LOOP
+    RETURN QUERY SELECT ql3_id, ql3_keys, job.ql3_worker, job.ql3_started, @latest_start@;
+  END LOOP;
+END
+
+-- Define: attempts
+SELECT j.id, j.keys, coalesce(a.deaths, 0) AS deaths, @start_zone@::text AS time_zone
+          FROM @home@.@prefix@_job_rows(judged_id) AS j LEFT JOIN @home@.@records@ AS a USING (id)
+
+-- stale: a taker that writes neither column has the job again. The worker that they name is dead.
+-- zone: by some reading of the start, the job was taken after its worker's end.
+-- On Citus, reading the type would take a round trip to a node for each job.
+-- Define: running
+SELECT j.id,
+       hashtextextended(coalesce(j.worker_name, '') COLLATE "C", 0),
+       'running'::text,
+       t.lost_at,
+       t.lost_at,
+       CASE WHEN isfinite(j.started_at) THEN j.started_at ELSE t.lost_at END,
+       CASE WHEN @has_type@ AND (SELECT @home@.@prefix@_is_local())
+            THEN @home@.@prefix@_job_type(j.id::text, j.keys) END,
+       CASE WHEN d.doubt IS NOT NULL THEN @home@.@prefix@_advice(d.doubt, NULL) END,
+       CASE WHEN d.doubt IS NULL THEN coalesce(i.incarnation, named.tag) END,
+       CASE WHEN d.doubt IS NOT NULL THEN NULL
+            WHEN j.started_at > i.incarnation_ended_at THEN 'lapsed'
+            ELSE coalesce(c.state, i.incarnation_state) END,
+       CASE WHEN d.doubt IS NULL AND s.is_dead THEN i.incarnation_status END,
+       i.incarnation_host
+  FROM @home@.@prefix@_job_rows($1) AS j
+  @find_holder@
+  LEFT JOIN @home@.@records@ AS a ON a.id = j.id
+ CROSS JOIN LATERAL (SELECT CASE WHEN isfinite(j.lost_at) THEN j.lost_at ELSE @attached_at@ END
+                    ) AS t (lost_at)
+ CROSS JOIN LATERAL (SELECT CASE WHEN @has_pid@ AND @reports_children@
+                                 THEN @home@.@prefix@_child_state(
+                                        i.incarnation, @home@.@prefix@_job_pid(j.id::text, j.keys), NULL,
+                                        j.started_at, j.started_at) END) AS c (state)
+ CROSS JOIN LATERAL (SELECT i.incarnation_state IN ('exited', 'expired', 'presumed')
+                            AND j.started_at <= i.incarnation_ended_at
+                            OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
+ CROSS JOIN LATERAL (SELECT CASE
+         WHEN i.incarnation IS NULL AND named.tag IS NULL THEN 'unnamed'
+         WHEN isfinite(j.lost_at) IS NOT TRUE THEN 'undated'
+         WHEN (a.worker_name, a.lost_at) = (j.worker_name, j.lost_at) THEN 'stale'
+         WHEN NOT @start_is_exact@ AND j.started_at > i.incarnation_ended_at THEN 'zone'
+         WHEN s.is_dead AND NOT @can_fail@
+              AND (coalesce(a.deaths, 0) + 1 >= @max_deaths@ OR (SELECT @home@.@prefix@_has_stops()))
+         THEN @limit_doubt@ END) AS d (doubt)
+ WHERE a.id IS NULL OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE OR NOT (@is_delayed@)
+
+-- Define: limit_doubt
+@home@.@prefix@_limit_doubt(i.incarnation, j.id::text, j.lost_at, coalesce(a.deaths, 0))
+
+-- Define: is_delayed
+a.deaths > 0 AND a.requeued_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
+                 > statement_timestamp()
+
+-- Define: names_sessions
+false
+
+-- Define: stop_is_futile
+false
+
+-- Define: attempt_holders
+ARRAY[attempt.holder]
+
+-- Define: is_sole_holder
+NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = job.id AND @is_delayed@)
+       AND (@can_fail@ OR NOT EXISTS (
+              SELECT FROM @home@.@prefix@_job_rows(job.id::text) AS j
+                     LEFT JOIN @home@.@records@ AS a ON a.id = j.id,
+                     LATERAL (SELECT job.incarnation) AS i (incarnation)
+               WHERE @limit_doubt@ IS NOT NULL))
+
+-- A job that was requeued and has no record any more has ended by itself since.
+-- Define: counts_as_overrun
+CASE WHEN s.outcome IS NULL THEN s.requested_at > now() - interval '1 day'
+              ELSE EXISTS (SELECT FROM @home@.@records@ WHERE id = wanted_id::@id_type@) END
+
+-- Define: note_requeue
+INSERT INTO @home@.@records@
+  SELECT j.id, j.worker_name, j.lost_at, now(), CASE WHEN death.failed THEN 0 ELSE ql3_deaths END,
+         j.keys
+    FROM @home@.@prefix@_job_rows(judged_id) AS j
+      ON CONFLICT (id) DO UPDATE
+     SET worker_name = excluded.worker_name, lost_at = excluded.lost_at, next_worker = NULL,
+         row_xmin = NULL, requeued_at = excluded.requeued_at, deaths = excluded.deaths
+
+-- A recurring task keeps its key, and would fail after five deploys. So its deaths are forgotten once
+-- a later attempt has been seen to run, and then to end without ql3.
+-- Define: prune
+DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
+  IF EXISTS (SELECT FROM @home@.@records@)
+     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                                   '@home@.@records@'::regclass::oid::integer) THEN
+    WITH running AS MATERIALIZED (
+      SELECT id, coalesce(worker_name, '') AS name, lost_at FROM @home@.@prefix@_job_rows(true)
+    ), ended AS (
+      DELETE FROM @home@.@records@ AS a
+       WHERE next_worker IS NOT NULL
+         AND NOT EXISTS (SELECT FROM running AS j WHERE (j.id, j.name) = (a.id, a.next_worker))
+    )
+    UPDATE @home@.@records@ AS a SET next_worker = j.name FROM running AS j
+     WHERE j.id = a.id AND a.next_worker IS NULL
+       AND (j.name, j.lost_at) IS DISTINCT FROM (coalesce(a.worker_name, ''), a.lost_at);
+  END IF
+
+-- Define: other_damage
+@column_damage@
+
+-- Define: create_records
+CREATE TABLE IF NOT EXISTS @home@.@records@ (
+  id          @id_type@ PRIMARY KEY,
+  worker_name text,
+  lost_at     timestamptz,
+  requeued_at timestamptz NOT NULL,
+  deaths      integer NOT NULL,
+  keys        text[],
+  row_xmin    xid,   -- the version of the job's row that the requeue left
+  next_worker text   -- of a later attempt that a supervisor has seen
+);
+CREATE INDEX IF NOT EXISTS @prefix@_requeued_at ON @home@.@records@ (requeued_at);
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_local() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF to_regclass('pg_dist_partition') IS NULL THEN
+    RETURN true;
+  END IF;
+  RETURN NOT EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = '@table@'::regclass);
+END $$;
+CREATE OR REPLACE FUNCTION @home@.@prefix@_row_xmin(job_id text, ql3_keys text[]) RETURNS xid
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  ql3_id constant @id_type@ := job_id;
+  ql3_xmin xid;
+BEGIN
+  SELECT xmin INTO ql3_xmin FROM @table@ WHERE @is_wanted_row@;
+  RETURN ql3_xmin;
+END $$;
