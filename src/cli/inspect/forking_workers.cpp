@@ -20,7 +20,8 @@ std::vector<std::string> read_forking_workers(QueueReader& reader, const presets
 std::string forking_fix(const presets::Queue& queue) {
   constexpr const char* general = "start each process with its own ql3 run, or set --max-runtime";
   if (!queue.settings.table) return general;
-  return fmt::format("store the child's PID in the job and pass --pid COLUMN, {}", general);
+  return fmt::format("store the child's PID in the job and pass --pid COLUMN; otherwise {}",
+                     general);
 }
 
 }  // namespace ql3::cli::inspect

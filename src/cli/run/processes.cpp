@@ -1,5 +1,6 @@
 #include "cli/run/processes.hpp"
 
+#include <array>
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
@@ -10,6 +11,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/xattr.h>
 
 #include "cli/run/system.hpp"
 #include "client/base/process.hpp"
@@ -119,18 +121,21 @@ std::optional<int> nested_pid(const std::string& name) {
   return pids.size() > 1 ? std::optional(pids.back()) : std::nullopt;
 }
 
-std::optional<std::vector<std::uint64_t>> socket_inodes(const std::string& name) {
+std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name) {
   constexpr std::string_view prefix = "socket:[";
   std::error_code error;
-  std::vector<std::uint64_t> inodes;
+  std::vector<OpenSocket> sockets;
   for (const std::string& descriptor : names_in(fmt::format("/proc/{}/fd", name), error)) {
     const std::string target = proc_entry_link(name, "fd/" + descriptor);
-    if (target.starts_with(prefix)) {
-      inodes.push_back(std::strtoull(target.c_str() + prefix.size(), nullptr, 10));
-    }
+    if (!target.starts_with(prefix)) continue;
+    std::array<char, 32> protocol{};
+    getxattr(fmt::format("/proc/{}/fd/{}", name, descriptor).c_str(), "system.sockprotoname",
+             protocol.data(), protocol.size() - 1);
+    sockets.push_back({std::strtoull(target.c_str() + prefix.size(), nullptr, 10),
+                       std::string_view(protocol.data()).starts_with("UNIX")});
   }
   if (error == std::errc::permission_denied) return std::nullopt;
-  return inodes;
+  return sockets;
 }
 
 std::optional<std::uint64_t> proc_status_number(const std::string& name, std::string_view label,

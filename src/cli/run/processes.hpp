@@ -39,7 +39,12 @@ std::optional<std::uint64_t> proc_status_number(const std::string& name, std::st
 std::string proc_entry_link(const std::string& name, std::string_view link);
 // The process's own PID, if it is in a PID namespace below that of /proc.
 std::optional<int> nested_pid(const std::string& name);
+
+struct OpenSocket {
+  std::uint64_t inode = 0;
+  bool is_local = false;  // certainly a Unix socket
+};
 // Nothing if the process hides its descriptors. One that is gone has none.
-std::optional<std::vector<std::uint64_t>> socket_inodes(const std::string& name);
+std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name);
 
 }  // namespace ql3::cli::wrapper

@@ -71,6 +71,7 @@ struct OwnSession {
   pid_t backend = 0;
   Milliseconds age{};
   bool is_idle = false;
+  bool is_tcp = false;  // it comes the same way as the wrapper's, which uses TCP
 };
 
 // The arguments of incarnation_children in queues/common/children.sql.

@@ -50,14 +50,14 @@ void SessionOwners::read_sockets(const Children& children) {
   is_blind_ = false;
   for (const auto& [process, child] : children.living()) {
     if (child.is_pooled) pooled_.insert(process);
-    const auto inodes = socket_inodes(std::to_string(process.first));
-    is_blind_ = is_blind_ || !inodes;
-    for (const std::uint64_t inode : inodes.value_or(std::vector<std::uint64_t>())) {
-      const SocketKey key{process, inode};
+    const auto open = open_sockets(std::to_string(process.first));
+    is_blind_ = is_blind_ || !open;
+    for (const OpenSocket& socket : open.value_or(std::vector<OpenSocket>())) {
+      const SocketKey key{process, socket.inode};
       const auto known = sockets_.find(key);
-      found[key] = known != sockets_.end()
-                       ? known->second
-                       : Socket{std::max(scanned_at_, child.born_after), BootClock::now()};
+      found[key] = known != sockets_.end() ? known->second
+                                           : Socket{std::max(scanned_at_, child.born_after),
+                                                    BootClock::now(), socket.is_local};
     }
   }
   sockets_ = std::move(found);
@@ -108,6 +108,8 @@ void SessionOwners::track(const OwnSession& session, Clock::Time asked, Clock::T
   if (is_blind_ || session.age < settling_time) return;
   std::vector<Candidate> candidates;
   for (const auto& [key, socket] : sockets_) {
+    // The parent of a Node.js cluster closes its channel to a child that has died.
+    if (socket.is_local && session.is_tcp) continue;
     if (socket.opened_after <= answered - session.age + settling_time &&
         socket.opened_before + connecting_time_max >= asked - session.age) {
       candidates.push_back({key, pooled_.contains(key.first), std::nullopt});

@@ -49,6 +49,7 @@ class SessionOwners {
   struct Socket {
     Clock::Time opened_after;
     Clock::Time opened_before;
+    bool is_local = false;
     bool is_due = false;      // its session may be old enough to be tracked
     bool is_offered = false;  // a list of sessions has been compared with it
   };

@@ -18,7 +18,7 @@ def start_pool(site, children, **environment):
     source = site.source
     take = source.take.replace("SET status = 'running',", "SET status = 'running', pid = %(pid)s,") if has_pid_column(site) else source.take
     pool = site.start(*WRAPPER, sys.executable, POOL, str(children), take, source.name_of,
-                      source.finish, kind=Worker, WORKER="pool", **environment)
+                      source.finish, kind=Worker, WORKER="pool", QL3_DSN=site.environment["DATABASE_URL"], **environment)
     until(lambda: site.incarnation(pool, "hides_children OR children IS NOT NULL"), "the wrapper to see the pool")
     return pool
 
@@ -62,6 +62,22 @@ def named_child_is_recovered(site):
     site.supervisor.expect("the job's process exited")
     site.same(len(site.starts("kept")), 1, "the job of the other child runs once")
     site.ok("child processes" not in site.ql3("doctor", codes=None), "doctor states no limit")
+
+
+@scenario(only("tasks", "solid_queue", because=FORKS + ", and a job that names its PID"))
+def subprocess_outlives_named_child(site):
+    supervise_with_pids(site)
+    site.add("job")
+    pool = start_pool(site, 1, DELEGATE="1")
+    named = pid_of(site, "job")
+    until(lambda: lines_of(site, "delegate"), "the subprocess")
+    delegate = int((site.folder / "delegate").read_text())
+    until(lambda: site.incarnation(pool, f"{named} = ANY (children)"), "the wrapper to see the child")
+    send([named], signal.SIGKILL)
+    until(lambda: site.listed("job", "incarnation_state") == ("child_missing",), "the source to doubt the job")
+    site.same(len(site.starts("job")), 1, "the job is not requeued while the subprocess lives")
+    send([delegate], signal.SIGKILL)
+    site.ok(until(lambda: len(site.starts("job")) == 2, "the job to run again"), "but once that has ended too")
 
 
 @scenario(only("tasks", because="only --table records the session that took a job"))

@@ -1,7 +1,8 @@
 """pool_worker.py CHILDREN TAKE NAME_OF FINISH: sql_worker.py as a forking pool, whose parent replaces a child that ends.
 
 A job's file gets "WORKER/PID". With $RECYCLE, the pool does everything that resembles a death without being one: idle children
-exit, and a job closes its connection and runs a subprocess that has a connection of its own.
+exit, and a job closes its connection and runs a subprocess that has a connection of its own. With $DELEGATE, a job
+runs in a subprocess, whose PID is in the file "delegate".
 """
 
 import contextlib
@@ -14,7 +15,9 @@ import psycopg2
 
 children, take, name_of, finish = sys.argv[1:]
 NAME = os.environ.get("NAMED") and os.environ["QL3_WORKER"]
+HOST = "another-host"  # so that the supervisor cannot look for the process itself
 RECYCLES = "RECYCLE" in os.environ
+channels = {}
 
 
 def connect():
@@ -39,6 +42,8 @@ def run_subprocess():
 
 def run(name, connection):
     append(name, f"{os.environ['WORKER']}/{os.getpid()}")
+    if "DELEGATE" in os.environ and os.fork() == 0:
+        append("delegate", str(os.getpid()))
     if RECYCLES:
         time.sleep(3)
         connection.close()
@@ -49,10 +54,10 @@ def run(name, connection):
 
 
 def child():
-    connection, host, born = connect(), socket.gethostname(), time.monotonic()
+    connection, born = connect(), time.monotonic()
     while not (RECYCLES and time.monotonic() > born + 3):
         cursor = connection.cursor()
-        cursor.execute(take, {"count": 1, "name": NAME or host, "host": host, "pid": os.getpid()})
+        cursor.execute(take, {"count": 1, "name": NAME or HOST, "host": HOST, "pid": os.getpid()})
         for (job,) in cursor.fetchall():
             cursor.execute(name_of, {"id": job})
             run(cursor.fetchone()[0], connection)
@@ -63,15 +68,20 @@ def child():
 
 
 def spawn():
-    if os.fork() == 0:
+    """As in a Node.js cluster, the parent has a channel to each child."""
+    own_end, childs_end = socket.socketpair()
+    pid = os.fork()
+    if pid == 0:
         try:
             child()
         finally:
             os._exit(0)
+    childs_end.close()
+    channels[pid] = own_end
 
 
 for _ in range(int(children)):
     spawn()
 while True:
-    os.wait()
+    channels.pop(os.wait()[0]).close()
     spawn()
