@@ -141,8 +141,8 @@ void Renewer::list_tables() {
   forget_dropped(existing);
   if (existing.empty()) {
     warnings_.warn(
-        "the worker is unprotected: no table of incarnations was found; "
-        "\"ql3 watch\" or \"ql3 attach\" creates one");
+        "the worker is unprotected: ql3 is not set up in this database; "
+        "\"ql3 watch\" or \"ql3 attach\" sets it up");
   }
   for (const IncarnationTable& table : existing) {
     if (!table.trusted) {
