@@ -1,10 +1,11 @@
 -- Without a node, no process makes scheduled and retryable jobs available. Oban keeps a pause in
 -- memory, unless its engine has the table oban_producers.
 -- Section: waiting
-SELECT j.queue::text, count(*), min(scheduled_at) AT TIME ZONE 'UTC' FROM @table@ AS j
- WHERE state IN ('available', 'retryable', 'scheduled') AND scheduled_at <= now() AT TIME ZONE 'UTC'
- GROUP BY j.queue
-HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS queue, NULL::jsonb AS meta) AS none,
+SELECT * FROM (SELECT queue::text, count(*), min(scheduled_at) AT TIME ZONE 'UTC' FROM @table@
+                WHERE state IN ('available', 'retryable', 'scheduled')
+                  AND scheduled_at <= now() AT TIME ZONE 'UTC'
+                GROUP BY queue OFFSET 0) AS j
+ WHERE NOT EXISTS (SELECT FROM (SELECT NULL::text AS queue, NULL::jsonb AS meta) AS none,
                                LATERAL (SELECT FROM @optional:oban_producers@ AS p
                                          WHERE queue = j.queue AND meta ->> 'paused' = 'true') AS paused)
 

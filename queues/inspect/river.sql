@@ -1,11 +1,11 @@
 -- Without a client, no process makes scheduled and retryable jobs available.
 -- Section: waiting
-SELECT queue::text, count(*), min(scheduled_at) FROM @table@
- WHERE state IN ('available', 'retryable', 'scheduled') AND scheduled_at <= now()
- GROUP BY queue
-HAVING NOT EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS paused_at) AS none,
+SELECT * FROM (SELECT queue::text, count(*), min(scheduled_at) FROM @table@
+                WHERE state IN ('available', 'retryable', 'scheduled') AND scheduled_at <= now()
+                GROUP BY queue OFFSET 0) AS j
+ WHERE NOT EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS paused_at) AS none,
                                LATERAL (SELECT FROM @optional:river_queue@ AS q
-                                         WHERE name = queue AND paused_at IS NOT NULL) AS paused)
+                                         WHERE name = j.queue AND paused_at IS NOT NULL) AS paused)
 
 -- Section: taken
 EXISTS (SELECT FROM @table@

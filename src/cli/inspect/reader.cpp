@@ -96,13 +96,14 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 
 std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {
   InspectionSections sections;
-  if (queue.preset.declared) add_inspection_file(presets::custom_table_preset, sections);
-  if (queue.settings.table && queue.preset.form == presets::Form::column) {
-    add_inspection_file("table-column", sections);
-  }
+  const auto add = [&](const std::string& preset, InspectionSections& into) {
+    add_inspection_file(preset, into);
+    if (queue.preset.form == presets::Form::column) add_inspection_file(preset + "-column", into);
+  };
+  if (queue.preset.declared) add(presets::custom_table_preset, sections);
   if (queue.preset.name != presets::custom_table_preset) {
     InspectionSections own;
-    add_inspection_file(queue.preset.name, own);
+    add(queue.preset.name, own);
     if (queue.settings.table && !queue.settings.table->options.waiting.empty()) {
       own.erase("@is_waiting@");
       own.erase("@due_at@");

@@ -1,0 +1,8 @@
+-- With --no-trigger the table may be distributed, and Citus allows no subquery on it for each queue.
+-- Section: taken
+EXISTS (SELECT FROM (SELECT DISTINCT queue FROM @table@
+                      WHERE attempted_at > @since@
+                        AND (state IN ('running', 'available', 'retryable', 'scheduled')
+                             OR state IN ('completed', 'cancelled', 'discarded') AND finalized_at > @since@)
+                     OFFSET 0) AS taken
+         WHERE queue @of_queue@)
