@@ -39,6 +39,16 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   worker text[] := ARRAY[current_setting('application_name'), NULL] || @host_and_pid@;
 BEGIN
+  -- In session mode, Supavisor sets this name for each client, and reuses a connection only after
+  -- DISCARD ALL, so that no other client can inherit it. The session gets the form of name by which
+  -- ql3 recognizes a pooler's reliable tag. Resetting the name returns its startup value.
+  IF worker[1] ~ '^Supavisor - ql3:[0-9a-f]{16}($| - )' THEN
+    IF set_config('application_name', NULL, true) = 'Supavisor' THEN
+      worker[1] := set_config('application_name', substr(worker[1], 13, 20) || ' - Supavisor', false);
+    ELSE
+      PERFORM set_config('application_name', worker[1], true);
+    END IF;
+  END IF;
   IF worker[1] LIKE 'ql3:%' THEN
     worker[2] := @home@.@prefix@_incarnation();
   END IF;

@@ -118,8 +118,12 @@ std::string tag_remedy(std::string_view session_name, std::string_view url) {
   std::string_view remedy = remedy_in_code(scheme_of_worker_url(url));
   if (session_name.starts_with("dbos_transact")) remedy = dbos_remedy;
   if (!remedy.empty()) return std::string(remedy);
-  return "if its driver ignores PGAPPNAME, pass --tag-url; neither the application nor a pooler "
-         "may set another name (docs/2-deploy/drivers.md)";
+  if (session_name.starts_with("Supavisor")) {
+    return "Supavisor replaces the name; put QL3_WORKER in the worker's own name, and attach with "
+           "--no-trigger or --worker";
+  }
+  return "if its driver ignores PGAPPNAME, pass --tag-url; if a pooler replaces the name, use "
+         "QL3_WORKER with --no-trigger or --worker (docs/2-deploy/drivers.md)";
 }
 
 }  // namespace ql3::cli::wrapper
