@@ -208,8 +208,9 @@ int watch_queues(WatchOptions options) {
 // The help begins with the options that a first deployment may need.
 void group_advanced_options(CLI::App& app) {
   const std::set<std::string> first_day = {
-      "URL",          "--help",        "--dsn",     "--wait",   "--yes",     "--dry-run",
-      "--max-deaths", "--max-runtime", "--metrics", "--notify", "--max-wait"};
+      "URL",       "--help",       "--dsn",         "--wait",       "--yes",
+      "--dry-run", "--max-deaths", "--max-runtime", "--no-trigger", "--trigger",
+      "--metrics", "--notify",     "--max-wait"};
   for (CLI::Option* const option : app.get_options()) {
     if (option->get_group() == app.option_defaults()->get_group() &&
         !first_day.contains(option->get_name()))
