@@ -1,5 +1,6 @@
 """A watched job table whose workers are psql sessions, for the tests of ql3 doctor and of --notify."""
 
+import contextlib
 import itertools
 import json
 import os
@@ -59,10 +60,8 @@ class Examined(Watched):
         return {each["check"] for each in self.findings(*words) if each["level"] == "fail"}
 
     def passes(self, name):
-        try:
-            until(lambda: not self.failures(), name)
-        except TimeoutError:
-            pass
-        said = self.ql3("doctor", codes=(0, 1))
+        with contextlib.suppress(TimeoutError):
+            until(lambda: self.ql3("doctor", codes=(0, 1)) and self.processes[-1].returncode == 0, name)
+        said = self.processes[-1].output()
         tap.ok(self.processes[-1].returncode == 0 and "FAIL" not in said, name, said)
         return said
