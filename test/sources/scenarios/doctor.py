@@ -1,8 +1,9 @@
 """ql3 doctor and ql3 status see jobs that no worker takes, workers that are not protected, and the true age of a job."""
 
 import json
+import shlex
 
-from suite import only, scenario, until
+from suite import needs_trigger, only, scenario, until
 
 DUE = {  # makes every waiting job due at now() + %(shift)s
     "graphile_worker": "UPDATE graphile_worker._private_jobs SET run_at = {now}",
@@ -84,6 +85,54 @@ def draining_backlog(site):
     site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it is one once none was taken for --max-wait")
 
 
+def waiting_findings(site):
+    findings = site.json("doctor", "--max-wait", "1h", codes=(0, 1))["findings"]
+    return [(each["level"], each["check"]) for each in findings if each["check"].startswith("waiting")]
+
+
+@scenario(needs_trigger, ci=["solid_queue"])
+def draining_backlog_of_deleted_jobs(site):
+    """As with Solid Queue's preserve_finished_jobs = false, or Procrastinate's delete_jobs."""
+    supervise(site)
+    worker = site.hold("worker", "first")
+    site.finish("first")
+    worker.kill()
+    site.db.rows(f"DELETE FROM {'solid_queue_jobs' if site.kind == 'solid_queue' else site.source.table}; SELECT {site.own('prune')}()")
+    until(lambda: site.db.value("SELECT sum(n_tup_del) FROM pg_stat_user_tables WHERE relid = %s::regclass"
+                                " OR relid IN (SELECT relid FROM pg_partition_tree(%s))", *[site.source.table] * 2), "the statistics")
+    site.add("next")
+    make_due(site, "-24.5 hours")
+    site.same(waiting(site), (1, 24, False), "a backlog is no failure after the job that was taken is gone")
+    has_names = site.kind in ("oban", "pg_boss", "procrastinate", "river", "solid_queue")
+    site.same(waiting_findings(site), [("warn", "waiting_unconfirmed") if has_names else ("ok", "waiting")],
+              "doctor warns only if that job may have been of another queue")
+    site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it fails once no job at all was taken for --max-wait")
+
+
+@scenario(only("oban", because="the others store their pauses"), ci=["oban"])
+def pause_in_memory(site):
+    site.add("a")
+    supervise(site)
+    make_due(site, "-24.5 hours")
+    site.db.rows("CREATE TABLE oban_peers AS SELECT 'Oban' AS name, timezone('UTC', now()) + interval '1 hour' AS expires_at")
+    site.same(waiting_findings(site), [("warn", "waiting_or_paused")], "while Oban runs, a backlog may be paused")
+    site.has(site.ql3("status", "--check", "--max-wait", "1h", codes=(1,)), "may be paused", "status does not hide it")
+    site.db.rows("UPDATE oban_peers SET expires_at = timezone('UTC', now())")
+    site.same(waiting_findings(site), [("fail", "waiting")], "without a leader, it is a failure")
+
+
+@scenario(only("river", because="the rule is the same for every preset with named queues"), ci=["river"])
+def stall_beside_a_working_queue(site):
+    supervise(site)
+    worker = site.hold("worker", "first")
+    site.finish("first")
+    worker.kill()
+    site.add("next")
+    site.db.rows("UPDATE river_job SET queue = 'forgotten' WHERE state = 'available'")
+    make_due(site, "-24.5 hours")
+    site.same(waiting_findings(site), [("fail", "waiting")], "a take in another queue hides no stall")
+
+
 @scenario(ci=["procrastinate"])
 def unwrapped_worker(site):
     supervise(site)
@@ -113,7 +162,7 @@ def library_replaces_the_tag(site):
     site.ok(until(lambda: not failures(site), "the correction"), "it passes with --tag-url")
 
 
-@scenario(ci=["procrastinate"])
+@scenario(needs_trigger, ci=["procrastinate"])
 def stuck_before_setup(site):
     site.hold("old", "stuck", program=None, host="elsewhere").vanish()
     earlier = {"procrastinate": "UPDATE procrastinate_events SET at = at - interval '3 days'",
@@ -142,6 +191,9 @@ def stuck_before_setup(site):
     worker = jobs["oldest"][0]["queue_worker"] or jobs["oldest"][0]["worker"]
     site.same([selected("--older-than", "2d"), selected("--older-than", "4d"), selected("--worker", worker), selected("--worker", "x"),
                site.state("stuck")], [int(bool(earlier)), 0, 1, 0, "running"], "a preview selects by age and by worker")
+    (fix,) = [each["fix"] for each in site.json("doctor", codes=(1,))["findings"] if each["check"] == "unprotected_jobs"]
+    advised = shlex.split(fix.partition(" run ql3 requeue ")[2])[1:-2]
+    site.same((advised[0], selected(*advised)), ("--worker", 1), "doctor's advice selects the job by its worker")
     site.ql3("requeue", site.kind, "--unknown", "--reason", "stuck before the setup", "--yes")
     site.same(site.state("stuck"), "waiting", "--unknown requeues it")
     site.has(site.ql3("explain", site.kind, site.ids["stuck"]), "was recovered", "explain remembers that")
