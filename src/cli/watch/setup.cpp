@@ -105,7 +105,7 @@ class SourceSetup {
         if (!source.is_preset || source.kind != queue.settings.kind) continue;
         source.view = home + "." + queue.preset.source_name();
         source.transition = home + "." + queue.preset.requeue_name();
-        source.has_holders = queue.settings.table.has_value();
+        source.has_holders = queue.settings.table && queue.preset.form == presets::Form::trigger;
       }
     }
   }
@@ -220,7 +220,9 @@ class SourceSetup {
     if (!bridged_) return is_new;
     if (queue.installed_revision != 0) return add_source(name_of(queue), consent) || is_new;
     // A second queue of the same preset gets its kind only when it is installed.
-    const std::vector<presets::Queue> now = presets::detect_queues(queue_);
+    const std::vector<presets::Queue> now = queue.preset.declared
+                                                ? presets::detect_queues(queue_)
+                                                : presets::detect_queues(queue_, queue.preset);
     const auto same = std::ranges::find_if(now, [&](const presets::Queue& each) {
       return each.table_oid == queue.table_oid && each.preset.name == queue.preset.name;
     });
