@@ -22,8 +22,8 @@
 -- Section: notes
 -- Worker identity: ql3 run --presume-dead 60s -- bin/rails jobs:work
 -- Form: column
--- Set the worker's name prefix to the environment variable QL3_WORKER, in an initializer:
---   Delayed::Worker.lifecycle.before(:execute) { |worker| worker.name_prefix = "#{ENV['QL3_WORKER']} " }
+-- Put the environment variable QL3_WORKER in the worker's name, in an initializer:
+--   Delayed::Worker.prepend(Module.new { def name; "#{ENV['QL3_WORKER']} #{super}"; end })
 -- Form: any
 -- Do not wrap "bin/delayed_job start", which daemonizes.
 -- Timeout: delayed_job still restarts a job that is locked for max_run_time (4 hours).

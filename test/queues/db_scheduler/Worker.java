@@ -1,6 +1,7 @@
 // A db-scheduler application with one task. test/sources/suite/sources.py describes the commands.
 import com.github.kagkarlsson.scheduler.Scheduler;
 import com.github.kagkarlsson.scheduler.SchedulerClient;
+import com.github.kagkarlsson.scheduler.SchedulerName;
 import com.github.kagkarlsson.scheduler.task.helper.Tasks;
 import java.io.FileWriter;
 import java.io.IOException;
@@ -36,7 +37,11 @@ public class Worker {
     var task = Tasks.oneTime("hold").execute((instance, context) -> hold(instance.getId()));
     if (words[0].equals("install")) database.getConnection().createStatement().execute(TABLE);
     if (words[0].equals("work")) {
-      Scheduler.create(database, task).threads(Integer.parseInt(System.getenv("SLOTS"))).pollingInterval(Duration.ofSeconds(1)).build().start();
+      var scheduler = Scheduler.create(database, task);
+      if ("1".equals(System.getenv("NAMED")) && System.getenv("QL3_WORKER") != null) {
+        scheduler.schedulerName(new SchedulerName.Fixed(System.getenv("QL3_WORKER")));
+      }
+      scheduler.threads(Integer.parseInt(System.getenv("SLOTS"))).pollingInterval(Duration.ofSeconds(1)).build().start();
       return;
     }
     var client = SchedulerClient.Builder.create(database, task).build();

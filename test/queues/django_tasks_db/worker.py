@@ -30,6 +30,7 @@ def hold(name):
 if sys.argv[1] == "install":
     call_command("migrate", verbosity=0)
 if sys.argv[1] == "work":
-    call_command("db_worker", "--interval=0.3", "--no-startup-delay")
+    named = ["--worker-id", os.environ.get("QL3_WORKER", "worker")] if os.environ.get("NAMED") else []
+    call_command("db_worker", "--interval=0.3", "--no-startup-delay", *named)
 for job in sys.argv[2:]:
     hold.enqueue(job)

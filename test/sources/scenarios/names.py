@@ -1,9 +1,11 @@
-"""Without a trigger, ql3 finds a job's worker by the tag in its name. No tag reaches these workers' sessions."""
+"""Without a trigger, ql3 finds a job's worker by the tag in its name."""
 
 from suite import PROGRAM, only, scenario, until
 from suite.sessions import SessionWorker
 
 TABLE = only("tasks_no_trigger", because="only a plain table has columns that the user chooses")
+
+BY_STATEMENT = only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger", because="the test has the statement with which they take a job")
 
 
 def without_trigger(source, _):
@@ -47,7 +49,7 @@ def own_objects(site):
                          site.source.table, site.source.table)
 
 
-@scenario(without_trigger, ci=["river_no_trigger", "tasks_no_trigger"])
+@scenario(BY_STATEMENT, ci=["river_no_trigger", "tasks_no_trigger"])
 def doubtful_names(site):
     site.supervise()
     site.same(own_objects(site), 0, "the job table has no trigger or index of ql3's")
@@ -151,7 +153,7 @@ def composite_key(site):
     site.ok(until(lambda: not site.db.value('SELECT bool_or(busy) FROM "Odd"'), "the requeues"), "a job with any key is found by its ID")
 
 
-@scenario(without_trigger, ci=["river_no_trigger", "tasks_no_trigger"])
+@scenario(BY_STATEMENT, ci=["river_no_trigger", "tasks_no_trigger"])
 def change_of_form(site):
     def attach(*options):
         site.ql3("attach", "--kind", site.kind, "--yes", *options, *(() if site.source.is_table else ("--preset", site.kind)))

@@ -45,7 +45,7 @@ def scenario(*unless, ci=None):
     """Declares a scenario, a function of a Site.
 
     Each of `unless` takes a source and a mode, and returns why that cell does not apply, if it does not.
-    CI runs one cell of the scenario. With `ci`, it runs one for each of those kinds, or for every source if that is "all".
+    CI runs one cell of the scenario. With `ci`, it runs one for each of those kinds, or for every source with a trigger if that is "all".
     """
     def declare(play):
         SCENARIOS.append(Scenario(f"{play.__module__.rpartition('.')[2]}.{play.__name__}", play, unless, ci))
@@ -81,7 +81,7 @@ def cells_of(each):
 def ci_cells(each):
     """A checksum of the names chooses, so that a new scenario changes no other's cell."""
     cells = [cell for cell in cells_of(each) if not cell.obstacle()]
-    kinds = dict.fromkeys(cell.source.name for cell in cells) if each.ci == "all" else each.ci
+    kinds = dict.fromkeys(cell.source.name for cell in cells if cell.source.has_trigger) if each.ci == "all" else each.ci
     groups = ([[cell for cell in cells if cell.source.name == kind] for kind in kinds] if kinds
               else [[cell for cell in cells if cell.source.has_trigger] or cells])
     return [group[zlib.crc32(str(group[0]).encode()) // 7 % len(group)] for group in groups]

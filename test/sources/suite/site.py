@@ -31,7 +31,7 @@ class Server(tap.Throwaway):
         # The server's user can reach this copy of the programs, wherever the source tree is.
         self.programs = Path(Path(self.data, "postmaster.opts").read_text().partition(' "')[0]).parent
         self.proxy = TcpProxy(self)  # JDBC cannot use a socket
-        self.renaming_proxy = TcpProxy(self)  # no tag reaches a session of the sources without a trigger
+        self.renaming_proxy = TcpProxy(self)  # removes the tag, for the sources without a trigger
         self.renaming_proxy.rewrite = (b"application_name\0ql3:", b"application_name\0pool")
         self.templates, self.lock = set(), threading.Lock()
         self.execute("CREATE ROLE app LOGIN")
@@ -80,16 +80,15 @@ class Site:
         if mode == "supervise":
             self.admin.rows("CREATE EXTENSION ql3;"
                             "SELECT ql3.ql3_grant('app', profile) FROM unnest('{runtime,observer,operator}'::text[]) AS profile")
-        url = f"postgresql://app@127.0.0.1:{server.proxy.port}/{self.database}"
+        port = (server.proxy if source.has_trigger else server.renaming_proxy).port
+        url = f"postgresql://app@127.0.0.1:{port}/{self.database}"
         if source.kind == "db_scheduler":
-            url = f"jdbc:postgresql://127.0.0.1:{server.proxy.port}/{self.database}?user=app"
+            url = f"jdbc:postgresql://127.0.0.1:{port}/{self.database}?user=app"
         self.environment = {
             "PGHOST": server.host, "PGPORT": server.port, "PGUSER": "app", "PGDATABASE": self.database, "DATABASE_URL": url,
             "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
-            "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20"}
-        if not source.has_trigger:
-            self.environment["NAMED"] = "1"
-            self.environment["DATABASE_URL"] = f"postgresql://app@127.0.0.1:{server.renaming_proxy.port}/{self.database}"
+            "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20",
+            "NAMED": "" if source.has_trigger else "1"}
 
     def close(self):
         for process in self.processes:

@@ -15,6 +15,7 @@ from presets.batches import BATCHES
 from tap import ROOT
 from wrapped_queue import INSTALLED, worker_command
 
+PROGRAMS = Path(ROOT, "test/queues")
 SQL_WORKER = Path(__file__).with_name("sql_worker.py")
 
 
@@ -71,12 +72,13 @@ class Source:
 class Declared(Source):
     is_table: bool = True
     signs_once: bool = True
+    named_program: tuple = ()  # runs the program from its source, for a worker that names itself
 
     def install(self, site):
         site.execute(self.program, "install")
 
     def worker(self, slots):
-        return ["env", f"SLOTS={slots}", self.program, "work"]
+        return ["env", f"SLOTS={slots}", *(self.named_program or [self.program]), "work"]
 
 
 @dataclass(frozen=True)
@@ -231,6 +233,11 @@ def without_trigger(kind, **changes):
 
 
 SOURCES += (
+    without_trigger("db_scheduler", needs_tag_url=False, named_program=(
+        "java", "-XX:TieredStopAtLevel=1", "-cp", INSTALLED / "db_scheduler/*", PROGRAMS / "db_scheduler/Worker.java")),
+    without_trigger("delayed_job", named_program=("ruby", "-r", PROGRAMS / "delayed_job/named.rb", PROGRAMS / "delayed_job/worker.rb")),
+    without_trigger("django_tasks_db", named_program=(
+        f"PYTHONPATH={INSTALLED / 'django_tasks_db'}", "python3", PROGRAMS / "django_tasks_db/worker.py")),
     without_trigger("oban"),
     without_trigger("river"),
     without_trigger(
