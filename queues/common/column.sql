@@ -3,11 +3,12 @@
 
 CREATE INDEX IF NOT EXISTS @prefix@_incarnations_tag ON @home@.@prefix@_incarnations (left(id, 20));
 
--- The tag in a name. All tags have one length, so none is the start of another. A name with two tags
--- may be a list of workers, and has none. The planner inlines this.
+-- The part of a name that may be a tag. All tags have one length, so none is the start of another. A
+-- name with two tags may be a list of workers, and has none. The planner inlines this. A regular
+-- expression for each job would take most of a survey's time.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_tag_in(name text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
-SELECT CASE WHEN name NOT LIKE '%ql3:%ql3:%'
-              OR replace(name, substring(name FROM 'ql3:[0-9a-f]{16}'), '') !~ 'ql3:[0-9a-f]{16}'
+SELECT CASE WHEN name NOT LIKE '%ql3:%ql3:%' THEN substr(name, nullif(strpos(name, 'ql3:'), 0), 20)
+            WHEN replace(name, substring(name FROM 'ql3:[0-9a-f]{16}'), '') !~ 'ql3:[0-9a-f]{16}'
             THEN substring(name FROM 'ql3:[0-9a-f]{16}') END
 $$;
 

@@ -188,21 +188,33 @@ IF fate <> 'requeued' THEN
 -- Joins the row j with its tag, and with the lease i of that tag. Two roles that may take jobs can
 -- have registered it, and it is then not known which of them runs the worker.
 -- Define: find_holder
-CROSS JOIN LATERAL (SELECT @home@.@prefix@_tag_in(j.worker_name COLLATE "C")) AS named (tag)
+CROSS JOIN LATERAL (SELECT @home@.@prefix@_tag_in(j.worker_name COLLATE "C")) AS part (tag)
   LEFT JOIN (SELECT * FROM @home@.@prefix@_incarnation_states AS own
               WHERE @home@.@prefix@_may_take_jobs(substr(incarnation, 22)::name)
                 AND NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations AS other
                                  WHERE left(other.id, 20) = left(own.incarnation, 20)
                                    AND other.id <> own.incarnation
                                    AND @home@.@prefix@_may_take_jobs(substr(other.id, 22)::name))
-            ) AS i ON left(i.incarnation, 20) = named.tag
+            ) AS i ON left(i.incarnation, 20) = part.tag
+ CROSS JOIN LATERAL (SELECT CASE WHEN i.incarnation IS NOT NULL OR part.tag ~ '^ql3:[0-9a-f]{16}$'
+                                 THEN part.tag END) AS named (tag)
 
 -- Define: job_columns
 @source_columns@
 
+-- "ql3 watch" sets this while it reads the jobs of a claim. Otherwise it is NULL.
+-- Define: wanted_ids
+nullif(current_setting('ql3_source.wanted_ids', true), '')::text[]
+
 -- Define: read_jobs
+DECLARE
+  ql3_ids constant bigint[] := @wanted_ids@;
 BEGIN
-  RETURN QUERY SELECT @job_values@ FROM @job_relation@ WHERE @is_running@;
+  IF ql3_ids IS NULL THEN
+    RETURN QUERY SELECT @job_values@ FROM @job_relation@ WHERE @is_running@;
+  ELSE
+    RETURN QUERY SELECT @job_values@ FROM @job_relation@ WHERE j.id = ANY (ql3_ids) AND @is_running@;
+  END IF;
 END
 
 -- Define: read_job

@@ -23,17 +23,27 @@ CASE WHEN @start_is_exact@ OR NOT isfinite(job.ql3_started) THEN job.ql3_started
 -- Citus would send ql3's functions to the nodes if they were part of the query.
 -- Define: read_jobs
 DECLARE
+  ql3_ids text[] := @wanted_ids@;
+  ql3_keys text[];
+  ql3_rows refcursor;
   job record;
 BEGIN
-  IF @key_is_id@ AND @start_is_exact@ THEN
+  IF NOT @key_is_id@ AND EXISTS (SELECT FROM unnest(ql3_ids) AS wanted WHERE wanted ~ @hashed_id@) THEN
+    ql3_ids := NULL;
+  END IF;
+  IF ql3_ids IS NOT NULL THEN
+    ql3_keys := ARRAY(SELECT @home@.@prefix@_keys_of(wanted) FROM unnest(ql3_ids) AS wanted);
+    OPEN ql3_rows FOR @select_running@ AND @is_among_wanted@;
+  ELSIF @key_is_id@ AND @start_is_exact@ THEN
     RETURN QUERY SELECT @id:j@, @keys:j@, @worker_name@, @start_time@, @start_time@
                    FROM @table@ AS j WHERE @running:j@;
     RETURN;
+  ELSE
+    OPEN ql3_rows FOR @select_running@;
   END IF;
-  FOR job IN
-    SELECT @key_columns@, @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
-      FROM @table@ AS j WHERE @running:j@
   LOOP
+    FETCH ql3_rows INTO job;
+    EXIT WHEN NOT FOUND;
     id := CASE WHEN @reparse@ THEN @id:job@ END;
     keys := CASE WHEN @reparse@ THEN @keys:job@ END;
     worker_name := job.ql3_worker;
@@ -41,24 +51,28 @@ BEGIN
     started_at := @latest_start@;
     RETURN NEXT;
   END LOOP;
+  CLOSE ql3_rows;
 END
 
--- The ID is the key, or the text of a row with the key's values, unless it is a hash.
+-- Define: select_running
+SELECT @key_columns@, @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
+      FROM @table@ AS j WHERE @running:j@
+
+-- Define: hashed_id
+'^[0-9a-f]{64}$'
+
 -- Define: read_job
 DECLARE
   ql3_id constant @id_type@ := ql3_wanted;
   ql3_keys text[];
   job record;
 BEGIN
-  IF NOT @key_is_id@ AND ql3_wanted ~ '^[0-9a-f]{64}$' THEN
-    RETURN QUERY SELECT * FROM @home@.@prefix@_job_rows(true) AS j WHERE j.id = ql3_id;
-    RETURN;
-  ELSIF @key_size@ > 1 THEN
-    ql3_keys := ARRAY(
-      SELECT coalesce(field[2], regexp_replace(field[1], E'(["\\\\])\\1', E'\\1', 'g'))
-        FROM regexp_matches(ql3_wanted, '[(,](?:"((?:[^"]|"")*)"|([^",()]+))', 'g') AS field);
-  ELSIF NOT @key_is_id@ THEN
-    ql3_keys := ARRAY[ql3_wanted];
+  IF NOT @key_is_id@ THEN
+    IF ql3_wanted ~ @hashed_id@ THEN
+      RETURN QUERY SELECT * FROM @home@.@prefix@_job_rows(true) AS j WHERE j.id = ql3_id;
+      RETURN;
+    END IF;
+    ql3_keys := @home@.@prefix@_keys_of(ql3_wanted);
   END IF;
   FOR job IN
     SELECT @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
@@ -173,6 +187,7 @@ DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
 -- Define: other_damage
 @column_damage@
 
+-- An ID is the key, or the text of a row with the key's values, unless it is a hash.
 -- Define: create_records
 CREATE TABLE IF NOT EXISTS @home@.@records@ (
   id          @id_type@ PRIMARY KEY,
@@ -185,6 +200,15 @@ CREATE TABLE IF NOT EXISTS @home@.@records@ (
   next_worker text   -- of a later attempt that a supervisor has seen
 );
 CREATE INDEX IF NOT EXISTS @prefix@_requeued_at ON @home@.@records@ (requeued_at);
+CREATE OR REPLACE FUNCTION @home@.@prefix@_keys_of(job_id text) RETURNS text[]
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF @key_size@ = 1 THEN
+    RETURN ARRAY[job_id];
+  END IF;
+  RETURN ARRAY(SELECT coalesce(field[2], regexp_replace(field[1], E'(["\\\\])\\1', E'\\1', 'g'))
+                 FROM regexp_matches(job_id, '[(,](?:"((?:[^"]|"")*)"|([^",()]+))', 'g') AS field);
+END $$;
 CREATE OR REPLACE FUNCTION @home@.@prefix@_is_local() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

@@ -6,12 +6,6 @@ from suite.sessions import SessionWorker
 TABLE = only("tasks_no_trigger", because="only a plain table has columns that the user chooses")
 
 BY_STATEMENT = only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger", because="the test has the statement with which they take a job")
-
-
-def without_trigger(source, _):
-    return "the source has a trigger" if source.has_trigger else None
-
-
 TAKE = {
     "oban": "UPDATE oban_jobs SET state = 'executing', attempt = attempt + 1, attempted_by = ARRAY[%(name)s, 'id'],"
             " attempted_at = timezone('UTC', now())",
@@ -151,6 +145,11 @@ def composite_key(site):
                     SELECT a, b, true, jsonb_build_array('earlier', %s), now() FROM unnest(%s) AS a, unnest(%s) AS b""", tag, keys, keys)
     site.db.rows(f"{functions}_register(%s, '1 hour', 'x', 1, '0', false); {functions}_exit(%s, 9); {functions}_release()", tag, tag)
     site.ok(until(lambda: not site.db.value('SELECT bool_or(busy) FROM "Odd"'), "the requeues"), "a job with any key is found by its ID")
+    site.db.rows("""UPDATE "Odd" SET busy = true, keys = now() WHERE length(tenant || id) < 100""")
+    ids = [job for job, in site.db.rows("SELECT id FROM ql3_queue_odd.ql3_odd_source ORDER BY 1")]
+    for wanted, count in (ids, len(ids)), (ids[:1], 1):
+        site.db.rows("SELECT set_config('ql3_source.wanted_ids', %s::text[]::text, false)", wanted)
+        site.same(site.db.value("SELECT count(*) FROM ql3_queue_odd.ql3_odd_source"), count, f"a claim of {count} reads only those")
 
 
 @scenario(BY_STATEMENT, ci=["river_no_trigger", "tasks_no_trigger"])
@@ -186,7 +185,8 @@ def bad_options(site):
     site.has(site.ql3("attach", "--preset", "pg-boss", "--no-trigger", "--dry-run", codes=(2,)), "stores no name", "a queue without a name")
 
 
-@scenario(without_trigger, ci=["tasks_no_trigger"])
+@scenario(only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger", because="the test needs a finished job that keeps its name"),
+          ci=["tasks_no_trigger"])
 def doctor_checks_the_name(site):
     def findings():
         return {each["check"]: each["fix"] for each in site.json("doctor", codes=(0, 1))["findings"] if each["level"] == "fail"}

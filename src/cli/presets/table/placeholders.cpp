@@ -74,6 +74,20 @@ class KeySql {
     return fmt::format("{}", fmt::join(parts, ", "));
   }
 
+  // True for the rows with these IDs, and perhaps others. `values` has a row for each key.
+  std::string is_among(std::string_view ids, std::string_view values) const {
+    std::vector<std::string> parts;
+    for (const TableColumn& column : key_) {
+      const std::string array =
+          is_id() ? fmt::format("{}::{}[]", ids, id_type())
+                  : fmt::format("{0}[:][{1}:{1}]::{2}.{3}[]", values, parts.size() + 1,
+                                sql_identifier(column.type_schema), sql_identifier(column.type));
+      parts.push_back(fmt::format("{} {} ANY ({})", column_of("j", column),
+                                  qualified_operator(column.operator_schema, "="), array));
+    }
+    return fmt::format("{}", fmt::join(parts, " AND "));
+  }
+
  private:
   std::string texts(std::string_view row) const {
     std::vector<std::string> parts;
@@ -219,6 +233,7 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
                    {"@zone_is_known@", boolean(named.is_exact())},
                    {"@key_columns@", key.columns("j", "")},
                    {"@key_descending@", key.columns("j", " DESC")},
+                   {"@is_among_wanted@", key.is_among("ql3_ids", "ql3_keys")},
                    {"@key_size@", std::to_string(table.key.size())}});
   }
   for (const std::string_view row : {"NEW", "OLD", "job", "j", ""}) {
