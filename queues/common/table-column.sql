@@ -166,22 +166,28 @@ INSERT INTO @home@.@records@
          row_xmin = NULL, requeued_at = excluded.requeued_at, deaths = excluded.deaths
 
 -- A recurring task keeps its key, and would fail after five deploys. So its deaths are forgotten once
--- a later attempt has been seen to run, and then to end without ql3.
+-- a later attempt has been seen to run, and then to end without ql3. A sample keeps this cheap after
+-- a mass requeue.
 -- Define: prune
 DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
   IF EXISTS (SELECT FROM @home@.@records@)
      AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
                                    '@home@.@records@'::regclass::oid::integer) THEN
-    WITH running AS MATERIALIZED (
+    PERFORM set_config('ql3_source.wanted_ids', ARRAY(
+              SELECT id FROM @home@.@records@ ORDER BY next_worker IS NULL, random() LIMIT 500)::text, true);
+    WITH sample AS MATERIALIZED (
+      SELECT unnest(@wanted_ids@)::@id_type@ AS id
+    ), running AS MATERIALIZED (
       SELECT id, coalesce(worker_name, '') AS name, lost_at FROM @home@.@prefix@_job_rows(true)
     ), ended AS (
       DELETE FROM @home@.@records@ AS a
-       WHERE next_worker IS NOT NULL
+       WHERE next_worker IS NOT NULL AND id IN (TABLE sample)
          AND NOT EXISTS (SELECT FROM running AS j WHERE (j.id, j.name) = (a.id, a.next_worker))
     )
     UPDATE @home@.@records@ AS a SET next_worker = j.name FROM running AS j
      WHERE j.id = a.id AND a.next_worker IS NULL
        AND (j.name, j.lost_at) IS DISTINCT FROM (coalesce(a.worker_name, ''), a.lost_at);
+    PERFORM set_config('ql3_source.wanted_ids', '', true);
   END IF
 
 -- Define: other_damage
