@@ -25,6 +25,7 @@ struct SourceName {
   int revision = 0;               // of the shared tables
   bool is_damaged = false;        // one of the shared objects is missing
   bool has_holders = false;       // the view is that of --table, whose records list holders
+  bool reads_names = false;       // the view is that of a form without a trigger
 
   bool is_shared() const { return revision >= 2; }
 };

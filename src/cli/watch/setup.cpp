@@ -103,6 +103,7 @@ class SourceSetup {
       const std::string home = presets::sql_identifier(queue.installed_home);
       for (SourceName& source : sources) {
         if (!source.is_preset || source.kind != queue.settings.kind) continue;
+        source.reads_names = queue.preset.form == presets::Form::column;
         source.view = home + "." + queue.preset.source_name();
         source.transition = home + "." + queue.preset.requeue_name();
         source.has_holders = queue.settings.table && queue.preset.form == presets::Form::trigger;

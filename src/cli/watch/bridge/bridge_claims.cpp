@@ -26,7 +26,7 @@ Result Bridge::read(const Source& source, Findings::Read what, const std::string
     findings_.note_success(source.kind, what);
     return rows;
   } catch (const StoreError& error) {
-    if (error.code() == StoreCode::cancelled) source.batch.note_timeout();
+    if (error.code() == StoreCode::cancelled) source.note_timeout();
     findings_.note_failure(source.kind, what, failure_reason(error));
     throw;
   }

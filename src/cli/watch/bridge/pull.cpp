@@ -114,6 +114,7 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
     const auto known =
         std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * BatchSize::largest));
     values["batch"] = source.batch_tables(from);
+    if (source.reads_names) values["all_jobs"] = source.jobs_where("true", from);
     values["room"] = std::to_string(room);
     values["oldest_room"] = std::to_string(from.id ? 0 : oldest_healthy_jobs_max);
     values["known"] = presets::sql_literal(hash_array(known));

@@ -21,7 +21,7 @@ constexpr Clock::Length quick_fetch = std::chrono::milliseconds(400);
 // short. The records of --table have an index on id alone, and their source is slow to plan.
 std::string named_jobs(const Source& source, std::span<const std::string> ids,
                        std::span<const std::string> lost_ats) {
-  if (source.has_holders) {
+  if (source.has_holders || source.reads_names) {
     return source.jobs_where(
         fmt::format("s.id = ANY ({}::{}[]) AND (s.lost_at = ANY ({}::timestamptz[])) IS TRUE",
                     array_literal(ids), source.types.at("id"), array_literal(lost_ats)));
@@ -73,9 +73,13 @@ void ReadAhead::fetch(const Source& source, std::vector<std::string> ids,
     lost_ats.push_back(job.lost_at);
   }
   fetched_ = BootClock::now();
+  // Such a source reads the job table in a function, which the query's condition cannot reach.
+  const std::string hint =
+      source.reads_names ? fmt::format("SET LOCAL ql3_source.wanted_ids = {};", array_literal(ids))
+                         : "";
   // If Citus sent to_json() to the shards, the keys would come back as f1, f2 and so on.
   const Result found =
-      query(fmt::format("WITH job AS MATERIALIZED ({}) SELECT id, to_json(job) FROM job",
+      query(fmt::format("{}WITH job AS MATERIALIZED ({}) SELECT id, to_json(job) FROM job", hint,
                         named_jobs(source, ids, lost_ats)));
   for (int row = 0; row < found.rows(); ++row) {
     append_json_element(rows[std::string(found.text(row, 0))].json, found.text(row, 1));

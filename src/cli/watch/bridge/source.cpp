@@ -96,10 +96,17 @@ std::string Source::jobs_query(const SurveyPosition& from,
 }
 
 std::string Source::batch_tables(const SurveyPosition& from) const {
+  std::string whole;
+  std::string rows = select_batch(*this, grouping_of(*this).columns.c_str(), from);
+  // Each read of such a source covers all its jobs, so jobs_where() shares this one.
+  if (reads_names) {
+    whole = fmt::format("whole_batch AS MATERIALIZED ({}), ", select_batch(*this, "*", from));
+    rows = fmt::format("SELECT {} FROM whole_batch AS s", grouping_of(*this).columns.view());
+  }
   return fmt::format(
-      "batch AS MATERIALIZED ({}), batch_end AS MATERIALIZED ("
+      "{}batch AS MATERIALIZED ({}), batch_end AS MATERIALIZED ("
       "SELECT to_jsonb(lost_at) #>> '{{}}' AS lost_at, id::text FROM batch OFFSET {})",
-      select_batch(*this, grouping_of(*this).columns.c_str(), from), batch.jobs() - 1);
+      whole, rows, batch.jobs() - 1);
 }
 
 std::string Source::by_worker(const std::string& aggregates) const {
@@ -112,11 +119,12 @@ std::string Source::by_worker(const std::string& aggregates) const {
 
 std::string Source::jobs_where(const std::string& condition,
                                const std::optional<SurveyPosition>& from) const {
+  std::string relation = view;
+  if (from) relation = reads_names ? "whole_batch" : "(" + select_batch(*this, "*", *from) + ")";
   return fmt::format(
       "SELECT s.id::text, s.run_id::text, s.status::text, s.created_at, s.lost_at, {} AS source,"
       " hashtextextended((s.*)::text, 0) AS hash FROM {} AS s WHERE {} AND {}",
-      additional_columns_json(columns), from ? "(" + select_batch(*this, "*", *from) + ")" : view,
-      usable_job_condition(), condition);
+      additional_columns_json(columns), relation, usable_job_condition(), condition);
 }
 
 SourceName resolve_source(Connection& queue, const std::string& kind, const std::string& view,

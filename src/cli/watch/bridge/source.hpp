@@ -26,6 +26,10 @@ struct Source : SourceName {
   mutable BatchSize batch = {};
 
   bool has(const std::string& column) const { return types.contains(column); }
+  // Without a trigger, a smaller batch takes as long to read, and a survey would need more of them.
+  void note_timeout() const {
+    if (!reads_names) batch.note_timeout();
+  }
   // Whether the built-in probes can find a job's worker.
   bool names_workers() const;
 
@@ -40,6 +44,7 @@ struct Source : SourceName {
   // and these aggregates of the columns id, lost_at and started.
   std::string by_worker(const std::string& aggregates) const;
   // A query with the mirror rows of the jobs `s` that meet the condition, in one batch or in all.
+  // For one batch, it must follow batch_tables().
   std::string jobs_where(const std::string& condition,
                          const std::optional<SurveyPosition>& from = {}) const;
 };

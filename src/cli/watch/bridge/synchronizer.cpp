@@ -190,7 +190,7 @@ void Synchronizer::pull(Tracked& kind) {
     kind.has_unmirrored_jobs = pull_jobs(control_, queue_, kind.source, options) > 0;
   } catch (const StoreError& error) {
     if (error.code() == StoreCode::cancelled) {
-      kind.source.batch.note_timeout();
+      kind.source.note_timeout();
       kind.due = next_pull(started);
     }
     throw;
