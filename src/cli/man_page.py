@@ -79,7 +79,7 @@ def page():
         yield ".SS " + roff(f"ql3 {name}")
         yield roff(" ".join(said))
         own = help_of(name)
-        for section in ("Positionals", "Options"):
+        for section in ("Positionals", "Options", "Advanced"):
             yield from items([row for row in own.get(section, []) if "--help" not in row[0]])
         for line in own.get("End", []):
             yield from [".PP\n" + roff(line)] if isinstance(line, str) else items([line])

@@ -52,9 +52,8 @@ void Renewer::run(const std::stop_token& stop) {
 }
 
 void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
-  std::mutex mutex;
   std::condition_variable_any wake;
-  std::unique_lock lock(mutex);
+  std::unique_lock lock(wait_mutex_);
   const int breaks = registry_.breaks();
   for (;;) {
     const Clock::Time until = std::min(next, pool_watch_.next_scan().value_or(next));

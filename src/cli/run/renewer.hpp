@@ -2,6 +2,7 @@
 // it never runs on the thread that freezes the worker.
 #pragma once
 
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <vector>
@@ -43,6 +44,7 @@ class Renewer {
   const Launch& launch_;
   Registry& registry_;
   Lease& lease_;
+  std::mutex wait_mutex_;  // only because an interruptible wait needs one
   Registrations tables_;
   Clock::Time list_at_ = {};  // when to read the catalog again at the latest
   int listed_breaks_ = 0;     // a new connection may take another route
