@@ -36,7 +36,9 @@ class ReadableHelp final : public CLI::Formatter {
  public:
   std::string make_option_opts(const CLI::Option* option) const override {
     std::string text;
-    if (option->get_type_size() != 0) {
+    if (!option->get_option_text().empty()) {
+      text = " " + option->get_option_text();
+    } else if (option->get_type_size() != 0) {
       if (!option->get_type_name().empty()) text += " " + readable_type(option->get_type_name());
       if (option->get_expected_max() > 1) text += " ...";
       if (!option->get_default_str().empty()) {
