@@ -161,14 +161,17 @@ int explain(const ExplainOptions& options) {
 }
 
 const Command explain_command(
-    Group::first_day, "explain", "explain the state of a job or dispatch, and how to change it",
+    Group::first_day, "explain", "explain the state of a job, and how to change it",
     {DatabaseUrl::fallback, UnderWatch::refresh_first}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<ExplainOptions>();
-      app.add_option("KIND", options->kind, "kind of job, or dispatch")->required();
-      app.add_option("ID", options->id, "job id, or a dispatch's UUID or request uid")->required();
+      app.add_option("KIND", options->kind, "the queue, as ql3 status names it")->required();
+      app.add_option("ID", options->id, "job id")->required();
       app.add_flag("--verbose", options->verbose, "also show the history and ql3's internal state");
       add_database_options(app, options->database);
-      app.footer("Example: ql3 explain river 42");
+      app.footer(
+          "Example: ql3 explain river 42\n\n"
+          "Advanced: for an at-most-once action, KIND is dispatch, and ID is its request uid or "
+          "the UUID of its attempt.");
       return [options] { return explain(*options); };
     });
 

@@ -214,7 +214,7 @@ int requeue_jobs(const RequeueOptions& options) {
 
 Run declare_requeue(CLI::App& app) {
   const auto options = std::make_shared<RequeueOptions>();
-  app.add_option("KIND", options->kind, "kind of job")->required();
+  app.add_option("KIND", options->kind, "the queue, as ql3 status names it")->required();
   add_program_words(app, "ID", options->ids, "job ids; omit them to select jobs by option")
       ->required(false);
   app.add_option("--host", options->host, "all jobs on this host, as ql3 status names it")

@@ -96,15 +96,16 @@ Run declare_wrapper(CLI::App& app) {
   app.positionals_at_end();
   CLI::Option* const presume = add_duration(
       app, "--presume-dead", options->presume_after, presumption_lease, std::chrono::hours(24),
-      "never freeze the worker, and let its jobs be requeued once it has been silent for this "
-      "long, or 7 s after all its connections have closed (recommended: 60s)");
+      "requeue the worker's jobs once it has been silent for this long, or 7 s after all its "
+      "connections have closed; the worker is never frozen (recommended: 60s)");
   app.add_flag("--no-freeze", launch.no_freeze,
                "only record exits: never freeze the worker, and never presume it dead")
       ->excludes(presume);
   add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
-               "without either option above, freeze the worker after this long without a renewal "
-               "(default 30s)")
-      ->excludes(presume);
+               "without --presume-dead or --no-freeze, freeze the worker when its lease has not "
+               "been renewed for this long (default 30s)")
+      ->excludes(presume)
+      ->group("Advanced");
   add_duration(app, "--stop-timeout", launch.stop_timeout, std::chrono::milliseconds(500),
                std::chrono::hours(24),
                "kill the worker this long after SIGTERM or SIGINT, and record its exit; set it "

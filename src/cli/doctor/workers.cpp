@@ -281,10 +281,10 @@ class WorkerExamination {
     if (!reported_.insert(worker.name).second) return;
     if (sight == Sight::seen) {
       findings_.push_back({Severity::ok, "protected_by_probe", queue.kind, worker.name,
-                           "protected by a probe, for as long as the probe can see it"});
+                           "protected for as long as ql3 can see its process or pod"});
     } else {
       findings_.push_back({Severity::warn, "probe_unconfirmed", queue.kind, worker.name,
-                           "depends on a probe that has not confirmed it", wrap_fix});
+                           "runs without ql3 run, so its death may go unnoticed", wrap_fix});
     }
   }
 
@@ -311,7 +311,7 @@ class WorkerExamination {
       findings_.push_back({Severity::fail, "no_wrapper", worker.queue->kind, label.name,
                            fmt::format("took jobs {} without ql3 run (role \"{}\"{}){}",
                                        whole_seconds_ago(taker.age), taker.role, name,
-                                       label.host.empty() ? "" : ", and no probe sees it"),
+                                       label.host.empty() ? "" : ", and ql3 cannot see it"),
                            wrap_fix});
     }
   }
@@ -365,7 +365,7 @@ class WorkerExamination {
     const std::string requeue = oncall::command_line(
         {{}, "requeue", {queue.kind}, {"--worker", worker.name, "--reason", "the worker is gone"}},
         {});
-    std::string cause = is_named ? "no probe sees its worker" : "no worker is recorded";
+    std::string cause = is_named ? "ql3 cannot see its worker" : "no worker is recorded";
     if (wrapper != wrappers_.end()) {
       worker.name = wrapper->second.second->host;
       cause = "its wrapper no longer reports";

@@ -104,7 +104,7 @@ std::string summary_of(const Job& job) {
       {"unchecked", "there is no current check of its worker"},
       {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
-      {"parked", "supervisors skip it until an operator releases or requeues it"}};
+      {"parked", "ql3 skips it until an operator releases or requeues it"}};
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
   const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run ");
   if (job.state == "dead" && !presumption_rule(job.reason).empty()) {
@@ -137,7 +137,7 @@ std::optional<std::string> last_recovery(Connection& connection, const std::stri
 
 std::string summary_of_unlisted(Connection& connection, const std::string& kind,
                                 const std::string& id) {
-  const std::string start = fmt::format("Job {} is not listed by its source", id);
+  const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);
   const std::string hint = id_hint(id);
   if (!can_read_history(connection)) {
     return start + (hint.empty() ? ", so there is nothing to recover." : ". " + hint);
@@ -149,7 +149,7 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";
   }
-  std::string fate = "It is not listed by its source, so it awaits its next attempt or has ended";
+  std::string fate = "It awaits its next attempt or has ended";
   QueueFacts* const facts = queue_facts();
   if (const auto left = facts != nullptr ? facts->unfinished(kind, {&id, 1}) : std::nullopt) {
     fate = left->empty() ? "It has since finished, failed or been removed"

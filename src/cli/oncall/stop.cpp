@@ -134,12 +134,12 @@ std::string stop_result_text(const std::string& result) {
        "ql3 cannot stop the worker, because its ql3 run takes no stop requests, as in release "
        "1.1.0; send that process SIGTERM yourself, or restart it with this release"},
       {"lapsed", "ql3 cannot stop the worker, because its ql3 run is not reaching the database"},
-      {"dead", "the worker has stopped already, and the job waits for a supervisor"},
+      {"dead", "the worker has stopped already, and the job is not requeued yet"},
       {"cancelled", "the attempt ended first, so the worker was not stopped"},
       {"expired", "ql3 run did not take the request in time, so the worker was not stopped"},
       {"requested", "ql3 run takes the request after its next renewal"},
       {"stopping", "the worker got SIGTERM, and has not been seen to exit yet"},
-      {"stopped", "the worker has exited, and the job waits for a supervisor"},
+      {"stopped", "the worker has exited, and the job is not requeued yet"},
       {"finished", "the attempt ended by itself while the worker was being stopped"},
       {"discarded", "the worker was stopped, but " + rejection_text("discarded")},
       {"in_doubt", "the database did not respond; the worker may still be stopped"}};

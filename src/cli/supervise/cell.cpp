@@ -170,7 +170,7 @@ void Cell::first_look() {
     const bool is_custom = probes_.custom.find(duty.kind) != nullptr;
     const std::string means = duty.probe == "process:"
                                   ? "this host's process list"
-                                  : fmt::format("the probe \"{}\"", duty.probe);
+                                  : fmt::format("evidence from \"{}\"", duty.probe);
     log::info("{}checking the workers of {} with {}{}", prefix_, duty.kind, means,
               is_custom ? "" : " and the records of \"ql3 run\"");
   }

@@ -71,8 +71,11 @@ std::string describe_retry(const std::string& job, const TargetReport& report) {
     return fmt::format("{} is alive{}", job, probe_reason(report));
   }
   if (report.verdict == to_text(Verdict::unknown)) {
-    return fmt::format("cannot tell whether {} is alive, and will check again{}", job,
-                       probe_reason(report));
+    // The sentence already says what this code means. The history and the JSON report keep it.
+    constexpr std::string_view code = ": identity_unverifiable";
+    std::string reason = probe_reason(report);
+    if (reason.starts_with(code)) reason.erase(0, code.size());
+    return fmt::format("cannot tell whether {} is alive, and will check again{}", job, reason);
   }
   return fmt::format("could not recover {}, and will try again: {}", job, report.note);
 }

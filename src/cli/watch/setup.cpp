@@ -39,7 +39,7 @@ class SourceSetup {
     if (sources.empty()) throw_nothing_found();
     presets::require_room_for(sources.size());
     if (bridged_) bypass_aliases(sources);
-    if (only_said(request_.consent.dry_run, "install nothing and start to supervise")) return {};
+    if (only_said(request_.consent.dry_run, "install nothing and start to watch")) return {};
     return sources;
   }
 
