@@ -188,7 +188,8 @@ DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
      WHERE j.id = a.id AND a.next_worker IS NULL
        AND (j.name, j.lost_at) IS DISTINCT FROM (coalesce(a.worker_name, ''), a.lost_at);
     PERFORM set_config('ql3_source.wanted_ids', '', true);
-  END IF
+  END IF;
+  PERFORM @home@.@prefix@_note_deletions()
 
 -- Define: other_damage
 @column_damage@

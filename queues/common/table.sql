@@ -502,6 +502,8 @@ END $$;
 
 -- Form: column
 -- Include: column
+
+-- Include: deletions
 -- Form: any
 -- Include: source
 

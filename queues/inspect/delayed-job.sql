@@ -6,3 +6,6 @@
 
 -- Define: own_columns
 locked_by::text, locked_at AT TIME ZONE 'UTC', NULL::timestamptz
+
+-- Define: deletes_finished
+true

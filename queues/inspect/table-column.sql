@@ -8,8 +8,26 @@ CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype
               FROM pg_database LIMIT 1)
      ELSE (@due@)::timestamptz END
 
+-- Whether a deleted row is a finished job. In another table, it may be an old one that was purged.
+-- Define: deletes_finished
+false
+
 -- Section: taken
-@noted_take@ OR (SELECT @home@.@prefix@_latest_take() FROM pg_database LIMIT 1) > @since@
+@noted_take@
+OR (SELECT greatest(@home@.@prefix@_latest_take(),
+                    CASE WHEN @deletes_finished@ THEN @home@.@prefix@_latest_deletion() END)
+      FROM pg_database LIMIT 1) > @since@
+
+-- Workers without a tag whose jobs are gone. If no wrapper was running when a job ended, there is
+-- such a worker, even if none of its jobs was seen. The statistics can be a minute late.
+-- Section: former_workers
+SELECT worker COLLATE "default", noted_at FROM @home@.@prefix@_deletions WHERE worker <> ''
+ UNION ALL
+SELECT 'a worker', ended FROM @home@.@prefix@_latest_deletion() AS ended
+ WHERE @deletes_finished@ AND ended IS NOT NULL
+   AND NOT EXISTS (SELECT FROM @home@.@prefix@_deletions WHERE worker <> '')
+   AND NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations
+                    WHERE coalesce(ended_at, renewed_at + lease) > ended - interval '1 min')
 
 -- Citus cannot evaluate --waiting in a subquery for each record.
 -- Section: stranded

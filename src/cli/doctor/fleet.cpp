@@ -1,5 +1,6 @@
 #include "cli/doctor/fleet.hpp"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/inspect/forking_workers.hpp"
@@ -25,17 +26,23 @@ constexpr const char* no_takers =
     "SELECT '' AS id, '' AS role, '' AS client_name, NULL::inet AS client_addr, 0 AS backend,"
     " '' AS incarnation, '' AS worker, now() AS noted_at WHERE false";
 // A tag without a role has no incarnation that counts.
-constexpr const char* named_takers =
+constexpr const char* recent_workers =
     "SELECT '' AS id, substr(incarnation, 22) AS role, tag AS client_name,"
     " NULL::inet AS client_addr, 0 AS backend, incarnation, worker, started_at AS noted_at"
     " FROM @home@.@prefix@_recent_workers()";
+
+std::string named_takers(inspect::QueueReader& reader, const presets::Queue& queue) {
+  if (!reader.has_table(queue, "deletions")) return recent_workers;
+  return fmt::format("{} UNION ALL SELECT '', NULL, NULL, NULL, 0, NULL, * FROM ({}) AS former",
+                     recent_workers, inspect::QueueReader::section(queue, "former_workers"));
+}
 
 std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& queue) {
   const bool has_wrappers = reader.has_table(queue, "incarnations");
   const bool has_takers = reader.has_table(queue, "takers");
   const std::string taker = has_takers ? inspect::QueueReader::section(queue, "taker") : "";
-  const char* const other_takers =
-      queue.preset.form == presets::Form::column ? named_takers : no_takers;
+  const std::string other_takers =
+      queue.preset.form == presets::Form::column ? named_takers(reader, queue) : no_takers;
   std::string uncovered = queue.installed_revision >= presets::first_revision_with_home
                               ? "SELECT * FROM @source@"
                               : "SELECT * FROM @schema@.@view_name@";

@@ -140,10 +140,22 @@ def unwrapped_worker(site):
     (site.folder / "short.finish").touch()
     worker = site.work("unwrapped", program=None, host="elsewhere")
     site.await_state("short", "done")
-    site.same(failures(site), {"no_wrapper"}, "a worker without a wrapper is found after its job has ended")
+    site.same(until(lambda: failures(site), "the statistics"), {"no_wrapper"}, "a worker without a wrapper is found after its job has ended")
     worker.vanish()
     site.hold("wrapped", "long", host="elsewhere")
     site.ok(until(lambda: not failures(site), "the correction"), "it passes under ql3 run")
+
+
+@scenario(only("db_scheduler_no_trigger", "delayed_job_no_trigger", because="the others keep a trace of a finished job"),
+          ci=["delayed_job_no_trigger"])
+def unwrapped_worker_of_deleted_jobs(site):
+    supervise(site)
+    site.hold("wrapped", "long")
+    site.hold("unwrapped", "seen", program=None, host="elsewhere")
+    site.finish("long")
+    until(lambda: site.db.value(f"SELECT count(*) FROM {site.own('deletions')} WHERE worker <> ''"), "the watcher's note")
+    site.finish("seen")
+    site.same(failures(site), {"no_wrapper"}, "beside a wrapped worker, an idle one without a wrapper is remembered")
 
 
 @scenario(only("pg_boss", because="only its library replaces the tag and names the process"), ci=["pg_boss"])
