@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,7 @@ inline StartTime start_time(int second) {
 }
 
 inline std::string identity_of(const std::string& host) {
+  if (host == "wrapped") return R"({"host": "wrapped", "incarnation_state": "running"})";
   return fmt::format(R"({{"host": "{}"}})", host);
 }
 
@@ -87,6 +89,11 @@ class FakeSurveyStore final : public SurveyStore {
     return result;
   }
 
+  std::optional<std::vector<SurveyedJob>> read_exited_jobs(const std::string&) override {
+    if (!exited) return std::nullopt;
+    return std::exchange(*exited, {});
+  }
+
   std::vector<ClaimedTarget> claim_jobs(const ClaimRequest&, const NamedJobs& named,
                                         const ClaimToken&, Clock::Length) override {
     last_claim = named;
@@ -112,6 +119,7 @@ class FakeSurveyStore final : public SurveyStore {
   SurveyClock clock;
   std::map<std::string, std::vector<Job>> jobs;  // by kind
   std::size_t batch_size = 1000;
+  std::optional<std::vector<SurveyedJob>> exited;
   SightingsByName sightings;
   bool accepts_reports = true;
   std::function<void(const std::string& kind)> on_read;

@@ -282,6 +282,45 @@ TEST_F(SurveyorTest, DoesNotWaitBetweenBatchesButDoesAfterAFailedClaim) {
   EXPECT_EQ(time_waited(1s), 1s);
 }
 
+// A survey reads two batches, and takes a second.
+struct LargeSurveyTest : SurveyorTest {
+  LargeSurveyTest() {
+    probe->set("wrapped", WorkerState::alive);
+    store.batch_size = 1;
+    store.jobs["a"] = {{"1", "wrapped"}, {"2", "wrapped"}};
+    store.exited.emplace();
+    store.on_read = [this](const std::string&) { store.clock.time += 500ms; };
+    start();
+  }
+
+  int surveys_after(Clock::Length pause) {
+    survey_after(pause);
+    return store.surveys;
+  }
+};
+
+TEST_F(LargeSurveyTest, RestsWhileEveryWorkerIsWrappedButStillFindsAnExit) {
+  EXPECT_EQ(surveys_after(0s), 1);
+  EXPECT_EQ(surveys_after(2s), 1);
+  EXPECT_EQ(surveys_after(1s), 2);
+  store.exited = {{"2", "lost 2", {}, Claimable::now}};
+  EXPECT_EQ(surveys_after(1s), 2);
+  EXPECT_EQ(claim(16).ids, Names{"2"});
+  EXPECT_EQ(surveys_after(1s), 3);
+}
+
+TEST_F(LargeSurveyTest, DoesNotRestIfOnlyASurveyWouldFindADeath) {
+  EXPECT_EQ(surveys_after(0s), 1);
+  probe->wake();
+  EXPECT_EQ(surveys_after(1s), 2);
+  store.exited.reset();
+  EXPECT_EQ(surveys_after(1s), 3);
+  store.exited.emplace();
+  store.jobs["a"].push_back({"3", "live"});
+  EXPECT_EQ(surveys_after(1s), 4);
+  EXPECT_EQ(surveys_after(1s), 5);
+}
+
 TEST_F(SurveyorTest, AStopEndsSurveyAndWait) {
   start();
   std::stop_source stop;

@@ -101,8 +101,17 @@ KindSurvey::Candidates KindSurvey::run(const Check& check, Clock::Time now,
 
 std::deque<SurveyedJob> KindSurvey::exited_jobs() {
   if (!is_large_) return {};
-  const std::vector<SurveyedJob> jobs = store_.read_exited_jobs(kind_);
-  return {jobs.begin(), jobs.end()};
+  const std::optional<std::vector<SurveyedJob>> jobs = store_.read_exited_jobs(kind_);
+  has_shortcut_ = jobs.has_value();
+  if (!jobs) return {};
+  return {jobs->begin(), jobs->end()};
+}
+
+bool KindSurvey::is_covered_by_exits() const {
+  return is_large_ && has_shortcut_ && std::ranges::all_of(workers_, [](const auto& each) {
+           return each.second.batches.empty() ||
+                  worker_of_columns(each.first).incarnation_state == "running";
+         });
 }
 
 std::deque<SurveyedJob> KindSurvey::read_batches(Progress& progress, const BatchObserver& observe) {

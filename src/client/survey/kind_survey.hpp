@@ -44,6 +44,8 @@ class KindSurvey {
   // See SurveyStore::read_exited_jobs(). Empty for a kind that one batch covers.
   std::deque<SurveyedJob> exited_jobs();
   bool is_large() const { return is_large_; }
+  // Whether every job of the last survey had a live wrapper, whose death exited_jobs() would find.
+  bool is_covered_by_exits() const;
 
   // For ql3.workers.
   WorkerResults results(Clock::Time now) const;
@@ -98,6 +100,7 @@ class KindSurvey {
   std::map<std::string, Tracked> workers_;
   std::optional<Progress> interrupted_;
   bool is_large_ = false;
+  bool has_shortcut_ = false;
 };
 
 }  // namespace ql3

@@ -110,8 +110,11 @@ class SurveyStore {
                                 std::span<const std::string> used_names) = 0;
 
   // A shortcut past a long survey: the jobs of the wrappers that have been found dead since the
-  // previous call. It may miss some, which a survey then finds. Thread rule: that of the claims.
-  virtual std::vector<SurveyedJob> read_exited_jobs(const std::string& /*kind*/) { return {}; }
+  // previous call. It may miss some, which a survey then finds. nullopt if the kind has no such
+  // shortcut at present. Thread rule: that of the claims.
+  virtual std::optional<std::vector<SurveyedJob>> read_exited_jobs(const std::string& /*kind*/) {
+    return std::nullopt;
+  }
 
   // Precedes claim_jobs(), on its thread, with the jobs that the claims after it will name.
   virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {

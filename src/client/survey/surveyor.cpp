@@ -1,14 +1,12 @@
 #include "client/survey/surveyor.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "client/base/retry.hpp"
 #include "client/store_error.hpp"
-#include "client/survey/start_times.hpp"
+#include "client/survey/surveyor_kind.hpp"
 
 namespace ql3 {
 
@@ -16,48 +14,18 @@ namespace {
 
 // How often results are reported and sightings are read again while nothing changes.
 constexpr Clock::Length survey_sync_period = std::chrono::seconds(5);
-// Events bring a survey forward, but a stream of them must not keep the database busy.
-constexpr Clock::Length survey_spacing_min = std::chrono::milliseconds(50);
-constexpr int survey_spacing_factor = 4;
-// Any role can NOTIFY. Beyond a burst, as in a deploy, notifications cause one survey per period.
-constexpr Clock::Length notified_survey_period = std::chrono::milliseconds(500);
-constexpr int notified_survey_burst = 10;
 // After so many failures in a row, the kind's jobs are claimed one batch after another instead.
 constexpr int survey_failures_max = 5;
 constexpr Clock::Length confirmed_sightings_age_max = std::chrono::milliseconds(250);
 constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
-// Reading many jobs is the main cost of supervision, so they are polled less often. The limit keeps
-// recovery within two seconds for deaths that cause no event.
-constexpr std::int64_t large_survey_jobs = 5'000;
-constexpr Milliseconds large_survey_pause_max{1500};
+// While exit records lead to the jobs of every worker, a long survey is followed by a rest.
+constexpr int survey_rest_factor = 3;
+constexpr Clock::Length survey_rest_max = std::chrono::seconds(5);
 // A smaller batch is not worth a second commit.
 constexpr std::size_t split_batch_min = 64;
 constexpr Clock::Length split_pause = std::chrono::minutes(1);
 
 }  // namespace
-
-struct Surveyor::Watched {
-  Watched(Surveyor& owner, const std::string& kind, std::shared_ptr<WorkerProbe> worker_probe)
-      : name(kind),
-        probe(std::move(worker_probe)),
-        memory(kind, owner.store_, owner.presence_, owner.clock_),
-        start_times(kind, owner.store_, memory, [&owner] { return owner.database_now(); }),
-        survey(kind, owner.store_, owner.options_.recheck,
-               owner.options_.continuous ? owner.listener_ : Tell()) {}
-
-  const std::string name;
-  const std::shared_ptr<WorkerProbe> probe;
-  StoredMemory memory;
-  StartTimeAudit start_times;
-  KindSurvey survey;
-  KindSurvey::Candidates candidates;
-  bool suspended = false;
-  bool counted = false;  // its latest survey was complete
-  int failures = 0;
-  Clock::Time next_report;
-  WorkerResults reported;
-  std::shared_ptr<void> subscription;
-};
 
 class Surveyor::ConfirmingProbe final : public Probe {
  public:
@@ -165,13 +133,16 @@ void Surveyor::survey(std::stop_token stop) {
     // Passes follow each other without a pause while there is a backlog of any kind.
     const bool due = woken_ || waited_ || started - surveyed_ >= options_.interval || truncated_;
     if (!due) return;
+    if (woken_) {
+      for (Watched& kind : kinds_) kind.rests_until = {};
+    }
     woken_ = waited_ = truncated_ = false;
   }
   for (Watched& kind : kinds_) {
     if (stop.stop_requested()) return;
     if (kind.suspended) continue;
     try {
-      survey_kind(kind, stop);
+      if (!rest(kind)) survey_kind(kind, stop);
       truncated_ |= kind.survey.is_interrupted();
     } catch (const std::exception& error) {
       // The claim that follows reports an outage, and waits for its end.
@@ -184,7 +155,20 @@ void Surveyor::survey(std::stop_token stop) {
   survey_length_ = surveyed_ - started;
 }
 
+// Returns false if the kind needs a survey. The exits are still read, because no notification
+// arrives through a pooler.
+bool Surveyor::rest(Watched& kind) {
+  const Clock::Time until = std::exchange(kind.rests_until, {});
+  if (clock_.now() >= until) return false;
+  if (take_exited_jobs(kind)) return true;
+  if (!kind.survey.is_covered_by_exits()) return false;
+  report(kind);
+  kind.rests_until = until;
+  return true;
+}
+
 void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
+  const Clock::Time started = clock_.now();
   kind.counted = false;
   // Before the read, so that no exit falls between the two.
   if (options_.continuous) store_.listen_for_exits();
@@ -200,6 +184,10 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   kind.memory.reload(survey_sync_period);
   if (!options_.dry_run) kind.memory.flush();
   if (options_.continuous) report(kind);
+  if (options_.continuous && kind.survey.is_covered_by_exits()) {
+    const Clock::Time now = clock_.now();
+    kind.rests_until = now + std::min(survey_rest_factor * (now - started), survey_rest_max);
+  }
   if (std::exchange(kind.failures, 0) >= survey_failures_max) {
     tell(listener_, Level::info, fmt::format("the survey of kind {} works again", kind.name));
   }
@@ -230,87 +218,6 @@ std::map<std::string, JobCounts> Surveyor::job_counts() const {
     if (kind.counted && !kind.suspended) counts[kind.name] = kind.survey.job_counts();
   }
   return counts;
-}
-
-Clock::Length Surveyor::poll_pause() const {
-  const Clock::Length usual = jittered(options_.interval);
-  std::int64_t jobs = 0;
-  for (const Watched& kind : kinds_) jobs += kind.survey.running_jobs();
-  if (jobs < large_survey_jobs) return usual;
-  return std::max<Clock::Length>(usual,
-                                 std::min(options_.interval * 3 / 2, large_survey_pause_max));
-}
-
-// The caller holds the mutex.
-void Surveyor::interrupt_wait() {
-  stop_listening_.request_stop();
-  changed_.notify_all();
-}
-
-// Returns when the survey for a notification may begin.
-Clock::Time Surveyor::admit_notification() {
-  const Clock::Time now = clock_.now();
-  const Clock::Time admitted =
-      std::clamp(next_notified_survey_, now - notified_survey_burst * notified_survey_period,
-                 now + notified_survey_period);
-  next_notified_survey_ = admitted + notified_survey_period;
-  return admitted;
-}
-
-bool Surveyor::find_exited_jobs() {
-  bool found = false;
-  for (Watched& kind : kinds_) {
-    if (kind.suspended) continue;
-    try {
-      std::deque<SurveyedJob> jobs = kind.survey.exited_jobs();
-      found |= !jobs.empty();
-      std::ranges::move(jobs, std::back_inserter(kind.candidates.urgent));
-    } catch (const StoreError&) {
-      break;  // the survey that follows reports it
-    }
-  }
-  if (found) exits_found_ = clock_.now();
-  return found;
-}
-
-// Returns true if an exit has led to jobs to claim. Otherwise it may bring `until` forward. The
-// rest after a long survey must not delay a recovery, so the shortcut stays open during it.
-bool Surveyor::await_exit(Clock::Time& until, Clock::Time earliest, const std::stop_token& stop) {
-  const bool has_shortcut =
-      std::ranges::any_of(kinds_, [](const Watched& kind) { return kind.survey.is_large(); });
-  while (store_.await_exit(until, stop)) {
-    const Clock::Time admitted = admit_notification();
-    until = std::min(until, std::max(earliest, admitted));
-    if (!has_shortcut || admitted > clock_.now()) break;
-    if (find_exited_jobs()) return true;
-  }
-  return false;
-}
-
-bool Surveyor::wait(Clock::Time until, std::stop_token stop) {
-  // A batch is short when another supervisor took some of its jobs; the next one may be free.
-  if (std::exchange(claimed_, false) && has_candidates()) return !stop.stop_requested();
-  const Clock::Time earliest =
-      surveyed_ + std::max(survey_spacing_min, survey_spacing_factor * survey_length_);
-  const std::stop_callback on_stop(stop, [this] {
-    const std::lock_guard lock(mutex_);
-    interrupt_wait();
-  });
-  std::unique_lock lock(mutex_);
-  waited_ = true;
-  if (!woken_ && !stop.stop_requested()) {
-    stop_listening_ = {};
-    const std::stop_token interrupted = stop_listening_.get_token();
-    lock.unlock();
-    if (await_exit(until, earliest, interrupted)) return !stop.stop_requested();
-    lock.lock();
-  }
-  while (!stop.stop_requested()) {
-    const Clock::Time end = woken_ ? std::min(until, earliest) : until;
-    if (clock_.now() >= end) return true;
-    clock_.wait(lock, changed_, end);
-  }
-  return false;
 }
 
 NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {

@@ -81,6 +81,7 @@ class Surveyor final : public ClaimStore {
   struct Watched;
   class ConfirmingProbe;
 
+  bool rest(Watched& kind);
   void survey_kind(Watched& kind, std::stop_token stop);
   void report(Watched& kind);
   void note_failure(Watched& kind, const std::exception& error);
@@ -91,6 +92,7 @@ class Surveyor final : public ClaimStore {
                                          bool confirm, std::stop_token stop, Clock::Length timeout);
   void interrupt_wait();
   Clock::Time admit_notification();
+  bool take_exited_jobs(Watched& kind);
   bool find_exited_jobs();
   bool await_exit(Clock::Time& until, Clock::Time earliest, const std::stop_token& stop);
 

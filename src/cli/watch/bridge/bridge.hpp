@@ -52,7 +52,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
                                  std::span<const std::string> names) override;
   void record_sightings(const std::string& kind, const SightingsByName& sightings,
                         std::span<const std::string> used_names) override;
-  std::vector<SurveyedJob> read_exited_jobs(const std::string& kind) override {
+  std::optional<std::vector<SurveyedJob>> read_exited_jobs(const std::string& kind) override {
     return exits_[kind].read_jobs(queue_, sources_.at(kind));
   }
   void listen_for_exits() override { queue_.listen(exit_channel); }

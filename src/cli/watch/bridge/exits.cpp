@@ -37,9 +37,9 @@ std::string exited_jobs_query(const Source& source, const std::string& prefix,
 
 }  // namespace
 
-std::vector<SurveyedJob> Exits::read_jobs(Remote& queue, const Source& source) {
-  if (!source.is_preset || !source.view.ends_with(preset_view_suffix)) return {};
-  if (BootClock::now() < resumes_) return {};
+std::optional<std::vector<SurveyedJob>> Exits::read_jobs(Remote& queue, const Source& source) {
+  if (!source.is_preset || !source.view.ends_with(preset_view_suffix)) return std::nullopt;
+  if (BootClock::now() < resumes_) return std::nullopt;
   const std::string prefix = source.view.substr(0, source.view.size() - preset_view_suffix.size());
   std::vector<SurveyedJob> jobs;
   try {
@@ -50,7 +50,7 @@ std::vector<SurveyedJob> Exits::read_jobs(Remote& queue, const Source& source) {
       const std::string& incarnation = *known_.emplace(dead.text(row, 0)).first;
       if (!before.contains(incarnation)) news.push_back(incarnation);
     }
-    if (news.empty()) return {};
+    if (news.empty()) return jobs;
     const Result rows = queue.call(source, exited_jobs_query(source, prefix, array_literal(news)));
     for (int row = 0; row < rows.rows(); ++row) {
       jobs.push_back(
@@ -64,6 +64,7 @@ std::vector<SurveyedJob> Exits::read_jobs(Remote& queue, const Source& source) {
     resumes_ = BootClock::now() + shortcut_pause;
     log::write(log::Rank::debug, fmt::format("{}: could not look up the jobs of an exit: {}",
                                              source.kind, failure_reason(error)));
+    return std::nullopt;
   }
   return jobs;
 }

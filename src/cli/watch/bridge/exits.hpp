@@ -1,6 +1,7 @@
 // Leads from the exit records of a preset straight to the jobs of those workers.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,9 +14,9 @@ namespace ql3::cli::watch {
 // Thread rule: one thread at a time.
 class Exits {
  public:
-  // The jobs of the wrappers that were found dead since the previous call. Throws StoreError if
-  // the database does not respond.
-  std::vector<SurveyedJob> read_jobs(Remote& queue, const Source& source);
+  // The jobs of the wrappers that were found dead since the previous call, or nullopt if they
+  // cannot be looked up. Throws StoreError if the database does not respond.
+  std::optional<std::vector<SurveyedJob>> read_jobs(Remote& queue, const Source& source);
 
  private:
   std::set<std::string> known_;  // the dead incarnations of the last minute
