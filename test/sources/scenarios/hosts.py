@@ -77,7 +77,7 @@ class Cluster(Kubernetes):
         ended["status"]["containerStatuses"][0]["state"] = {"terminated": {"exitCode": 137, "startedAt": self.born, "finishedAt": stamp()}}
         if event == "DELETED":
             self.pods["jobs"].remove(ended)
-        self.events.put(json.dumps({"type": event, "object": ended}).encode() + b"\n")
+        self.announce(json.dumps({"type": event, "object": ended}).encode() + b"\n")
 
 
 def in_pod(site, name):
@@ -92,10 +92,10 @@ def pod_ends(site):
     cluster = Cluster(site, *ends)
     workers = {name: in_pod(site, name) for name in (*ends, "other")}
     until(lambda: site.incarnation(workers["other"], "renewed_at > started_at + interval '2 s'"), "the jobs to be older than a stamp")
+    # One at a time, because a pod that is deleted during a list is judged by its node, and the stand-in has no nodes.
     for name, how in ends.items():
         workers[name].vanish()
         cluster.end(name, **how)
-    for name in ends:
         site.await_state(name, "waiting")
         site.ok(site.supervisor.expect(f"pod {name} "), f"the job of the {name} pod is recovered")
     site.same(site.state("other"), "running", "that of a running pod is not")

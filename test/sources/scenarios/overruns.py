@@ -36,7 +36,12 @@ def check_end(site, can_fail):
 
 @scenario(ci=["laravel", "procrastinate"])
 def job_always_hangs(site):
-    site.supervise(attach=("--max-runtime", "1s"))
+    zone = ()
+    if site.source.name == "delayed_job_no_trigger":
+        refusal = site.ql3("attach", *site.source.attach_options, "--max-runtime", "1s", "--install-only", "--yes", codes=(2,))
+        zone = ("--started", "locked_at AT TIME ZONE 'UTC'")
+        site.has(refusal, '{} "{}"'.format(*zone), "without the start's time zone, the limit is refused with its remedy")
+    site.supervise(attach=("--max-runtime", "1s", *zone))
     overrun(site, "a")
     site.await_state("hung", "waiting")
     overrun(site, "b")

@@ -26,7 +26,8 @@ def pod(name, phase="Running", *, created="2026-01-01T00:00:00Z", labels=None, e
 
 class Kubernetes(ThreadingHTTPServer):
     """`pods` by namespace. `refuse` is a function of the query that returns a status to answer, or nothing.
-    A watch delivers the bytes that are put into `events`, and ends at None."""
+    A watch delivers the bytes that are put into `events`, and ends at None.
+    What is passed to `announce` also reaches a watch that begins later, unless a list has covered it."""
 
     daemon_threads = True
 
@@ -37,10 +38,16 @@ class Kubernetes(ThreadingHTTPServer):
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.pods, self.asked = {}, []
         self.events = queue.Queue()
+        self.unlisted, self.lock = [], threading.Lock()
         self.watches = 0
         self.refuse = lambda query: None
         self.url = f"https://localhost:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def announce(self, data):
+        with self.lock:
+            self.unlisted.append(data)
+            self.events.put(data)
 
     def handle_error(self, request, client_address):
         if not isinstance(sys.exc_info()[1], OSError):  # a client may hang up at any time
@@ -65,7 +72,10 @@ class Answer(BaseHTTPRequestHandler):
         self.say(status, {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "message": reason, "code": status})
 
     def stream(self):
-        events = self.server.events = queue.Queue()
+        with self.server.lock:
+            events = self.server.events = queue.Queue()
+            for data in self.server.unlisted:
+                events.put(data)
         self.server.watches += 1
         self.send_response(200)
         self.send_header("Connection", "close")
@@ -90,6 +100,8 @@ class Answer(BaseHTTPRequestHandler):
         pods = self.server.pods.get(parts[4], [])
         if "fieldSelector" in query:
             pods = [one for one in pods if query["fieldSelector"] == "metadata.name=" + one["metadata"]["name"]]
+        else:
+            self.server.unlisted = []
         first = int(base64.b64decode(query["continue"])) if query.get("continue") else 0
         end = first + int(query.get("limit") or len(pods))
         more = {"continue": base64.b64encode(b"%d" % end).decode(), "remainingItemCount": len(pods) - end} if end < len(pods) else {}
