@@ -429,8 +429,8 @@ BEGIN
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded, for example while triggers were disabled.'
     WHEN doubt = 'handoff' THEN
-      'The process that took this job has ended, but it may have handed the job on: no job has yet '
-      'been finished by the process that took it.'
+      'The process that took this job has ended, but it may have handed the job on. Recovery starts '
+      'once a worker has both taken and finished a job.'
 -- Form: column
     WHEN doubt = 'unnamed' THEN format(
       'Column %I does not name one worker of ql3 run. Put the environment variable QL3_WORKER in it.',
