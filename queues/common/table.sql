@@ -209,6 +209,10 @@ NOT EXISTS (SELECT FROM @home@.@records@ AS a
 jsonb_build_object('others_fail', @settings@::jsonb ->> 'on_death' = 'fail' OR NOT @can_requeue@,
                           'others_lose_attempt', true)
 
+-- The quotes keep one job's ID from passing for another's entry.
+-- Define: version_format
+'(%L %s %s %s)'
+
 -- Define: note_requeue
 UPDATE @home@.@records@
      SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END
@@ -519,6 +523,24 @@ SELECT substr(setting, length('timezone=') + 1) FROM pg_db_role_setting, unnest(
  ORDER BY setrole DESC, setdatabase DESC LIMIT 1
 $$;
 
+-- Form: trigger
+-- Reading the source costs little more for a batch than for one job. So when "ql3 watch" names its
+-- batch, this notes each job whose worker has certainly ended, with the version of its row. That
+-- stays true until the row is written, which changes its xmin.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_read_ahead() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  ql3_ids constant @id_type@[] := current_setting('ql3_transition.batch');
+BEGIN
+  PERFORM set_config('ql3_transition.batch', '', true),
+          set_config('@cache@_dead', string_agg(
+            format(@version_format@, s.id, s.run_id, s.lost_at,
+                   (SELECT row_xmin FROM @home@.@records@ AS a WHERE a.id = s.id)), ''), true)
+     FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned()) AS s
+    WHERE s.id = ANY (ql3_ids) AND s.incarnation_state IN ('exited', 'expired');
+END $$;
+
+-- Form: any
 -- In statements on the job table, a column hides a variable, so these use only names with "ql3_".
 CREATE OR REPLACE FUNCTION @transition@(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
@@ -532,6 +554,10 @@ DECLARE
   ql3_time_zone text;
   ql3_is_last boolean := false;
   ql3_is_running boolean;
+-- Form: trigger
+  ql3_xmin xid;
+-- Form: any
+  is_known_dead boolean;
   worker_state text;
   stop text;
   death record;
@@ -544,22 +570,35 @@ BEGIN
   SELECT a.keys, a.deaths, a.time_zone INTO ql3_keys, ql3_deaths, ql3_time_zone
     FROM (@attempts@) AS a
    WHERE a.id = ql3_id LIMIT 1;
+-- Form: trigger
+  SELECT xmin INTO ql3_xmin FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE;
+-- Form: column
   PERFORM FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE;
+-- Form: any
   -- This reads the source, with one check for damage in a batch of jobs.
   IF current_setting('@cache@_intact', true) IS DISTINCT FROM 'on' THEN
     PERFORM @home@.@prefix@_intact(false), set_config('@cache@_intact', 'on', true);
   END IF;
-  SELECT incarnation_state INTO worker_state
 -- Form: trigger
-    FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
--- Form: column
-    FROM @wanted_job@
+  IF current_setting('ql3_transition.batch', true) <> '' THEN
+    PERFORM @home@.@prefix@_read_ahead();
+  END IF;
+  is_known_dead := strpos(current_setting('@cache@_dead', true) COLLATE "C",
+                          format(@version_format@, ql3_id, judged_run, judged_lost_at, ql3_xmin)) > 0;
 -- Form: any
-   WHERE id = ql3_id AND run_id = judged_run::bigint AND lost_at = judged_lost_at;
-  -- A write by a holder starts no generation, but shows that it has outlived its wrapper.
-  IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')
-                                          OR worker_state = evidence ->> 'ended') IS NOT TRUE THEN
-    RETURN false;
+  IF is_known_dead IS NOT TRUE THEN
+    SELECT incarnation_state INTO worker_state
+-- Form: trigger
+      FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
+-- Form: column
+      FROM @wanted_job@
+-- Form: any
+     WHERE id = ql3_id AND run_id = judged_run::bigint AND lost_at = judged_lost_at;
+    -- A write by a holder starts no generation, but shows that it has outlived its wrapper.
+    IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')
+                                            OR worker_state = evidence ->> 'ended') IS NOT TRUE THEN
+      RETURN false;
+    END IF;
   END IF;
 
   stop := @stop_effect@;

@@ -57,6 +57,33 @@ def two_live_takers(site):
     site.same(site.state("job"), "running", "the death of one requeues nothing")
 
 
+@scenario(only_tables, lambda _, mode: "only ql3 watch names a batch" if mode == "supervise" else None, ci=["tasks"])
+def takeover_during_a_batch(site):
+    """The test sends the batch, so that it can take a job over after the transition has read ahead."""
+    jobs = ("first", "taken_over", "last")
+    site.attach("--install-only")
+    site.add("done", *jobs)
+    worker = SessionWorker(site)
+    worker.take("done")
+    worker.finish("done")
+    for job in jobs:
+        worker.take(job)
+    worker.die()
+    until(lambda: site.listed("last", "incarnation_state") == ("exited",), "the exit")
+    attempts = {job: site.listed(job, "id::text, run_id::text, lost_at") for job in jobs}
+    watcher = site.connect()
+
+    def requeue(job):
+        return watcher.value(f"""SELECT {site.own('requeue')}(%s, %s, %s, 'not_running', '{{"ended": "exited"}}')""", *attempts[job])
+
+    watcher.rows("BEGIN; SELECT set_config('ql3_transition.batch', %s::text[]::text, true)", [each[0] for each in attempts.values()])
+    site.same((requeue("first"), watcher.value("SHOW ql3_transition.batch")), (True, ""), "the first job reads ahead for the batch")
+    SessionWorker(site).take_over("taken_over")
+    site.same([requeue(job) for job in jobs], [False, False, True], "only a job that is unchanged since then is requeued")
+    watcher.rows("COMMIT")
+    site.same([site.state(job) for job in jobs], ["waiting", "running", "waiting"], "the new worker keeps its job")
+
+
 @scenario(only_tables, ci=["delayed_job", "tasks"])
 def ignored_columns(site):
     _, takeover, edit, _ = WRITES[site.kind]

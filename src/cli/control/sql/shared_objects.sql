@@ -146,6 +146,11 @@ BEGIN
     RAISE 'kind % was detached', job_kind;
   END IF;
   SET CONSTRAINTS ALL IMMEDIATE;
+  -- A transition may read ahead for these jobs.
+  IF jsonb_array_length(verdicts) > 16 THEN
+    PERFORM set_config('ql3_transition.batch', array_agg(verdict ->> 'id')::text, true)
+       FROM jsonb_array_elements(verdicts) AS verdict;
+  END IF;
   FOR job IN
     SELECT v.*, whole, EXISTS (SELECT FROM @home@.ql3_watch_holds AS h
                                 WHERE h.kind = job_kind AND h.id IN ('', v.id)) AS held
