@@ -109,7 +109,7 @@ def draining_backlog_of_deleted_jobs(site):
     site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it fails once no job at all was taken for --max-wait")
 
 
-@scenario(only("oban", because="the others store their pauses"), ci=["oban"])
+@scenario(only("oban", because="only Oban keeps a pause outside the database"), ci=["oban"])
 def pause_in_memory(site):
     site.add("a")
     supervise(site)
@@ -146,7 +146,7 @@ def unwrapped_worker(site):
     site.ok(until(lambda: not failures(site), "the correction"), "it passes under ql3 run")
 
 
-@scenario(only("db_scheduler_no_trigger", "delayed_job_no_trigger", because="the others keep a trace of a finished job"),
+@scenario(only("db_scheduler_no_trigger", "delayed_job_no_trigger", because="a finished job leaves a row or a record"),
           ci=["delayed_job_no_trigger"])
 def unwrapped_worker_of_deleted_jobs(site):
     supervise(site)
@@ -211,7 +211,7 @@ def stuck_before_setup(site):
     site.has(site.ql3("explain", site.kind, site.ids["stuck"]), "was recovered", "explain remembers that")
 
 
-@scenario(lambda source, mode: "the test writes the history" if mode == "watch" else None, ci=["tasks"])
+@scenario(lambda source, mode: "the test writes to the history, which ql3 watch keeps privately" if mode == "watch" else None, ci=["tasks"])
 def crash_loop_ends_with_its_job(site):
     """The history has two earlier deaths, because real ones would delay the job."""
     site.supervise(attach=WAITING if site.kind == "tasks" else ())

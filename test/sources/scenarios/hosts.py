@@ -107,7 +107,7 @@ def after_a_check(site):
     site.await_state("marker", "waiting")
 
 
-@scenario(lambda source, _: "its own name for the worker is the host's, as without the wrapper"
+@scenario(lambda source, _: "the queue names the host itself, so host names must be unique, as without the wrapper"
           if source.kind in ("oban", "river", "solid_queue") else None)
 def pod_shares_the_name_of_a_host(site):
     cluster = Cluster(site, "web-0")

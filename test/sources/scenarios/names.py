@@ -5,7 +5,8 @@ from suite.sessions import SessionWorker
 
 TABLE = only("tasks_no_trigger", because="only a plain table has columns that the user chooses")
 
-BY_STATEMENT = only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger", because="the test has the statement with which they take a job")
+BY_STATEMENT = only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger",
+                    because="the test takes jobs in SQL, and lacks this source's statement")
 TAKE = {
     "oban": "UPDATE oban_jobs SET state = 'executing', attempt = attempt + 1, attempted_by = ARRAY[%(name)s, 'id'],"
             " attempted_at = timezone('UTC', now())",

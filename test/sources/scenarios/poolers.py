@@ -45,7 +45,7 @@ def remedy_is_named(site):
     site.has(site.ql3("doctor", codes=(1,)), "--no-trigger", "so does ql3 doctor")
 
 
-@scenario(only("oban", "river", "tasks", because="the test has the statement with which they take a job"), ci=["river"])
+@scenario(only("oban", "river", "tasks", because="the test takes jobs in SQL, and lacks this source's statement"), ci=["river"])
 def supavisor_session(site):
     """The sessions do what Supavisor 2.9.7 does with its connections to the server."""
     def take(session, job, tag=None):
