@@ -1,7 +1,7 @@
 -- Preset for Oban (https://github.com/oban-bg/oban).
 -- Print its SQL with: ql3 attach --preset oban --dry-run
 --
--- Revision: 4
+-- Revision: 5
 -- Releases: Oban 2 for Elixir, migration 9 and later
 -- Schema: public
 -- Table: oban_jobs

@@ -6,7 +6,7 @@
 -- "ql3 run", or '' for any other process. A job is requeued only when every holder is dead.
 -- With --worker there are no triggers, and table-column.sql finds the holder instead.
 
--- Revision: 4
+-- Revision: 5
 -- Max-deaths: 5
 
 -- Section: notes
