@@ -7,9 +7,12 @@
 
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cli/run/system.hpp"
+#include "client/base/process.hpp"
 
 namespace ql3::cli::wrapper {
 
@@ -18,6 +21,13 @@ namespace {
 bool variable_names_process(const char* variable, pid_t process) {
   const char* const value = std::getenv(variable);
   return value != nullptr && value == std::to_string(process);
+}
+
+// The inode of a pidfd of this process. From Linux 6.9 on, no other process ever has the same.
+std::string own_pidfd_id() {
+  const Descriptor pidfd(static_cast<int>(syscall(SYS_pidfd_open, getpid(), 0U)));
+  struct stat status {};
+  return pidfd.open() && fstat(pidfd.number(), &status) == 0 ? std::to_string(status.st_ino) : "";
 }
 
 // Every descendant of a unit inherits these variables. systemd sets the first from version 248 on.
@@ -42,6 +52,8 @@ void die_of_signal(int signal) {
 }  // namespace
 
 ServiceUnit::ServiceUnit() : outer_(getpid()) {
+  const char* const listener = std::getenv("LISTEN_PIDFDID");
+  is_listener_by_pidfd_ = listener != nullptr && listener == own_pidfd_id();
   if (!was_started_by_systemd()) return;
   void* const shared = mmap(nullptr, sizeof *final_signal_, PROT_READ | PROT_WRITE,
                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -59,6 +71,8 @@ void ServiceUnit::hand_over_environment() const {
       setenv(variable, std::to_string(getpid()).c_str(), 1);
     }
   }
+  // From systemd 259 on, sd_listen_fds() returns no socket if this names another process.
+  if (is_listener_by_pidfd_) setenv("LISTEN_PIDFDID", own_pidfd_id().c_str(), 1);
 }
 
 void ServiceUnit::exit_like_worker(int wait_status, bool needs_restart) const {

@@ -28,6 +28,7 @@ class ServiceUnit {
 
  private:
   pid_t outer_;
+  bool is_listener_by_pidfd_ = false;  // LISTEN_PIDFDID names the outer process
   NotifyRelay notifications_;
   // The signal of which the outer process is to die, in shared memory. Null unless systemd has
   // started the outer process.
