@@ -1,9 +1,7 @@
 #include "client/database/system_roots.hpp"
 
-#include <array>
 #include <cstdlib>
 #include <memory>
-#include <new>
 #include <string_view>
 
 #include <libpq-fe.h>
@@ -26,19 +24,6 @@ std::string conninfo_value(const ConninfoOptions& options, std::string_view keyw
   return {};
 }
 
-// The settings after libpq has added those of the service file and the environment. It does that
-// only for a connection, so this starts one that it rejects before any lookup or I/O: one host
-// cannot have two addresses.
-ConninfoOptions effective_conninfo(const std::string& dsn) {
-  const std::array<const char*, 4> names = {"dbname", "host", "hostaddr", nullptr};
-  const std::array<const char*, 4> values = {dsn.c_str(), "none", "none,none", nullptr};
-  const std::unique_ptr<PGconn, decltype(&PQfinish)> rejected(
-      PQconnectStartParams(names.data(), values.data(), 1), PQfinish);
-  ConninfoOptions options(PQconninfo(rejected.get()), PQconninfoFree);
-  if (!options) throw std::bad_alloc();
-  return options;
-}
-
 std::string variable_or(const char* name, const char* otherwise) {
   const char* const value = std::getenv(name);
   return value != nullptr && *value != '\0' ? value : otherwise;
@@ -48,10 +33,9 @@ std::string variable_or(const char* name, const char* otherwise) {
 
 std::optional<std::string> system_roots_file(const std::string& dsn) {
   if (PQlibVersion() >= 160000) return std::nullopt;
-  const ConninfoOptions effective = effective_conninfo(dsn);
-  if (conninfo_value(effective, "sslrootcert") != "system") return std::nullopt;
+  if (input::effective_setting(dsn, "sslrootcert") != "system") return std::nullopt;
 
-  const std::string mode = conninfo_value(effective, "sslmode");
+  const std::string mode = input::effective_setting(dsn, "sslmode");
   const ConninfoOptions typed(PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
   const bool is_default = mode == "prefer" && conninfo_value(typed, "sslmode").empty() &&
                           variable_or("PGSSLMODE", "").empty();

@@ -161,9 +161,8 @@ std::string without_sslnegotiation(std::string_view text) {
     text.remove_prefix(end);
   }
   kept += text;
-  if (auto settings = parse_with_libpq(kept); settings && dropped) {
-    check_dropped_sslnegotiation(without_enclosing_quotes(*dropped), (*settings)["sslmode"],
-                                 (*settings)["sslrootcert"]);
+  if (dropped && parse_with_libpq(kept)) {
+    check_dropped_sslnegotiation(without_enclosing_quotes(*dropped), kept);
   }
   return kept;
 }

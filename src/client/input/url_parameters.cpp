@@ -1,6 +1,7 @@
 #include "client/input/url_parameters.hpp"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <new>
 #include <optional>
@@ -179,12 +180,29 @@ bool is_libpq_sslmode(std::string_view value) {
   return std::count(std::begin(libpq_sslmodes), std::end(libpq_sslmodes), value) > 0;
 }
 
-void check_dropped_sslnegotiation(std::string_view value, std::string_view sslmode,
-                                  std::string_view sslrootcert) {
+// libpq adds the settings of the service file and the environment only for a connection, so this
+// starts one that it rejects before any lookup or I/O: one host cannot have two addresses.
+std::string effective_setting(const std::string& dsn, std::string_view keyword) {
+  const std::array<const char*, 4> names = {"dbname", "host", "hostaddr", nullptr};
+  const std::array<const char*, 4> values = {dsn.c_str(), "none", "none,none", nullptr};
+  const std::unique_ptr<PGconn, decltype(&PQfinish)> rejected(
+      PQconnectStartParams(names.data(), values.data(), 1), PQfinish);
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
+      PQconninfo(rejected.get()), PQconninfoFree);
+  if (!options) throw std::bad_alloc();
+  for (const PQconninfoOption* each = options.get(); each->keyword != nullptr; ++each) {
+    if (keyword == each->keyword && each->val != nullptr) return each->val;
+  }
+  return {};
+}
+
+void check_dropped_sslnegotiation(std::string_view value, const std::string& dsn) {
   if (value == "postgres") return;
   if (value != "direct") reject_connection_string("check the value of sslnegotiation");
+  const std::string sslmode = effective_setting(dsn, "sslmode");
   if (sslmode == "require" || sslmode.starts_with("verify-")) return;
-  if (sslmode.empty() && sslrootcert == "system") return;
+  // This implies verify-full. A weaker mode beside it is rejected when the connection is opened.
+  if (effective_setting(dsn, "sslrootcert") == "system") return;
   reject_connection_string("sslnegotiation=direct requires sslmode=require or stronger");
 }
 
@@ -221,7 +239,6 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
   UrlTlsSettings tls(dialect);
   bool follows_password = false;
   std::optional<std::string> dropped_negotiation;
-  std::string root_certificate;
   std::istringstream pairs{std::string(query)};
   for (std::string pair; std::getline(pairs, pair, '&');) {
     if (pair.empty()) continue;
@@ -235,7 +252,6 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
       }
       translated.push_back(*keyword + "=" + libpq_query_value(value, dialect));
       follows_password = follows_password || keyword->ends_with("password");
-      if (*keyword == "sslrootcert") root_certificate = value;
     } else if (same_name(name, "sslnegotiation")) {
       dropped_negotiation = value;
     } else if (!lists_parameter(application_only_parameters, name) &&
@@ -252,9 +268,11 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
   }
   const std::string mode = tls.sslmode();
   if (!mode.empty()) translated.push_back("sslmode=" + mode);
-  if (dropped_negotiation)
-    check_dropped_sslnegotiation(*dropped_negotiation, mode, root_certificate);
-  return fmt::format("{}", fmt::join(translated, "&"));
+  std::string result = fmt::format("{}", fmt::join(translated, "&"));
+  if (dropped_negotiation) {
+    check_dropped_sslnegotiation(*dropped_negotiation, "postgresql://?" + result);
+  }
+  return result;
 }
 
 }  // namespace ql3::input

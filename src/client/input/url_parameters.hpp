@@ -21,10 +21,12 @@ std::string translate_url_query(std::string_view query, UrlDialect dialect,
 // The parameters that the linked libpq knows.
 const std::vector<std::string>& libpq_keywords();
 
+// The value that a connection would use: that of `dsn`, its service, the environment or libpq.
+std::string effective_setting(const std::string& dsn, std::string_view keyword);
+
 // A libpq before 17 does not know sslnegotiation, and can only ask the server for TLS first. That
 // protects the connection equally, so the parameter is dropped after the checks of libpq 17.
-void check_dropped_sslnegotiation(std::string_view value, std::string_view sslmode,
-                                  std::string_view sslrootcert);
+void check_dropped_sslnegotiation(std::string_view value, const std::string& dsn);
 
 bool is_libpq_keyword(std::string_view name);
 bool is_libpq_sslmode(std::string_view value);
