@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 6922cfe6a64b46d2
+-- Scripts: cb763c7a75a6836a
 
 CREATE SCHEMA ql3;
 
@@ -533,7 +533,7 @@ CREATE FUNCTION ql3.ql3_claim(owner text, page_size integer DEFAULT 16, lease in
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_claim';
 
-COMMENT ON FUNCTION ql3.ql3_claim(owner text, page_size integer, lease interval, token uuid, kinds text[]) IS 'Claims up to page_size jobs for the duration of the lease, oldest lost_at first. If kinds is NULL, it covers every kind granted to the caller. Pass a token to make the call safe to repeat: a repeat returns the claims still held and takes no new ones. An empty result means that nothing is claimable now. An unreadable source raises a WARNING.';
+COMMENT ON FUNCTION ql3.ql3_claim(owner text, page_size integer, lease interval, token uuid, kinds text[]) IS 'Claims up to page_size jobs for the duration of the lease, oldest lost_at first. If kinds is NULL, it covers every kind granted to the caller. Pass a token to make the call safe to repeat: a repeat returns the claims still held and takes no new ones. An empty result means that nothing is claimable now. A claim that found nothing leaves its token unused, so its repeat can claim jobs. An unreadable source raises a WARNING.';
 
 CREATE FUNCTION ql3.ql3_claim_jobs(owner text, page_size integer, lease interval, token uuid, kinds text[], surveyed_kinds text[], job_kinds text[], ids text[], lost_ats timestamp with time zone[], urgent integer DEFAULT 0) RETURNS SETOF ql3.claimed_target
     LANGUAGE c COST 1000 ROWS 16
