@@ -17,14 +17,6 @@
 -- Type: task_name
 
 -- Section: notes
--- Form: trigger
--- Worker identity: ql3 run --presume-dead 60s --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
--- JDBC takes the tag only from its URL, so name the variable that holds it.
--- Form: column
--- Worker identity: ql3 run --presume-dead 60s -- java -jar app.jar
--- Name the scheduler after the environment variable: db-scheduler.scheduler-name=${QL3_WORKER:}
--- Limitation: the table stores no start, so --max-runtime counts from the last heartbeat.
--- Form: any
 -- Timeout: db-scheduler still restarts a live execution that misses its heartbeats.
 -- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one
 -- with CancelDeadExecution, unless you exclude it:

@@ -20,11 +20,6 @@
 -- Type: substring(handler FROM '^--- !ruby/\w+:(\S+)'))
 
 -- Section: notes
--- Worker identity: ql3 run --presume-dead 60s -- bin/rails jobs:work
--- Form: column
--- Put the environment variable QL3_WORKER in the worker's name, in an initializer:
---   Delayed::Worker.prepend(Module.new { def name; "#{ENV['QL3_WORKER']} #{super}"; end })
--- Form: any
 -- Do not wrap "bin/delayed_job start", which daemonizes.
 -- Timeout: delayed_job still restarts a job that is locked for max_run_time (4 hours).
 -- Limitation: a death does not count toward max_attempts. When ql3 fails a job, its failure hook

@@ -16,11 +16,5 @@
 -- Type: task_path
 
 -- Section: notes
--- Form: trigger
--- Worker identity: ql3 run --presume-dead 60s -- python manage.py db_worker --no-reload
--- Form: column
--- Worker identity: ql3 run --presume-dead 60s --
---   sh -c 'exec python manage.py db_worker --no-reload --worker-id "${QL3_WORKER:-worker}"'
--- Form: any
 -- Limitation: the library never runs a task twice, but ql3 does after a death. Tasks must be safe
 -- to repeat. When ql3 fails a task, the signal task_finished is not sent.

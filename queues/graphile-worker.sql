@@ -109,6 +109,55 @@ SELECT j.id::bigint,
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
  WHERE j.locked_at IS NOT NULL
 
+-- Define: job_variables
+  updated_at constant timestamptz := NULL;  -- for a table without this column
+  job record;
+
+-- Define: lock_attempt
+  SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
+         job_queue_id::bigint, locked_by::text,
+         attempts >= max_attempts AND updated_at > locked_at AS is_removed
+    INTO job
+    FROM @table@
+   WHERE id = judged_id::bigint AND attempts = judged_run::integer AND locked_at = judged_lost_at
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  is_last_attempt := job.attempts >= job.max_attempts;
+  -- remove_job(), and a new job with the same key, use up the attempts of a running job.
+  may_be_spared := job.is_removed IS NOT TRUE;
+
+-- Unlocks the job and its named queue. A job has failed for good when it has no attempts left;
+-- graphile-worker's permanently_fail_jobs() marks it in the same way.
+-- Define: change_job
+  IF death.deaths > 1 THEN
+    job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';
+  END IF;
+  IF death.failed THEN
+    job.attempts := greatest(job.attempts, job.max_attempts);
+  ELSIF death.deaths = 0 THEN
+    UPDATE @table@ SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
+  END IF;
+
+  UPDATE @table@
+     SET locked_at = NULL,
+         locked_by = NULL,
+         last_error = concat('worker died: ', evidence),
+         attempts = job.attempts,
+         run_at = job.run_at
+   WHERE id = job.id;
+  IF job.job_queue_id IS NOT NULL THEN
+    UPDATE @schema@._private_job_queues
+       SET locked_at = NULL, locked_by = NULL
+     WHERE id = job.job_queue_id AND locked_by = job.locked_by;
+  END IF;
+  -- The random number keeps PostgreSQL from merging the notifications of one transaction.
+  PERFORM pg_notify('jobs:insert', format('{"r": %s, "count": 1}', random()));
+  fate := CASE WHEN death.failed THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+
 -- Section: install
 -- Include: relocate
 
@@ -184,69 +233,7 @@ END $$;
 
 -- Include: stops
 
--- Unlocks the job and its named queue. A job has failed for good when it has no attempts left;
--- graphile-worker's permanently_fail_jobs() marks it in the same way.
-CREATE OR REPLACE FUNCTION @transition@(
-  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-DECLARE
-  updated_at constant timestamptz := NULL;  -- for a table without this column
-  job record;
-  stop text;
-  death record;
-  fate text;
-BEGIN
-  @check_presumption@;
-  SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz,
-         job_queue_id::bigint, locked_by::text,
-         attempts >= max_attempts AND updated_at > locked_at AS is_removed
-    INTO job
-    FROM @table@
-   WHERE id = judged_id::bigint AND attempts = judged_run::integer AND locked_at = judged_lost_at
-     FOR UPDATE;
-  IF NOT FOUND THEN
-    RETURN false;
-  END IF;
-  stop := @stop_effect@;
-  -- remove_job(), and a new job with the same key, use up the attempts of a running job.
-  IF stop = 'spared' AND job.is_removed THEN
-    stop := 'named';
-  END IF;
-  death := @home@.@prefix@_count_death(judged_id, job.attempts >= job.max_attempts, stop);
-  IF death.deaths > 1 THEN
-    job.run_at := greatest(now(), job.run_at) + exp(least(job.attempts, 10)) * interval '1 second';
-  END IF;
-  IF death.failed THEN
-    job.attempts := greatest(job.attempts, job.max_attempts);
-  ELSIF death.deaths = 0 THEN
-    UPDATE @table@ SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
-  END IF;
-
-  UPDATE @table@
-     SET locked_at = NULL,
-         locked_by = NULL,
-         last_error = concat('worker died: ', evidence),
-         attempts = job.attempts,
-         run_at = job.run_at
-   WHERE id = job.id;
-  IF job.job_queue_id IS NOT NULL THEN
-    UPDATE @schema@._private_job_queues
-       SET locked_at = NULL, locked_by = NULL
-     WHERE id = job.job_queue_id AND locked_by = job.locked_by;
-  END IF;
-  -- The random number keeps PostgreSQL from merging the notifications of one transaction.
-  PERFORM pg_notify('jobs:insert', format('{"r": %s, "count": 1}', random()));
-  IF stop IS NOT NULL OR death.failed THEN
-    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
-  END IF;
-  fate := CASE WHEN death.failed THEN 'failed'
-               WHEN death.deaths > 1 THEN 'delayed'
-               ELSE 'requeued' END;
-  @forfeit@;
-  @report_fate@;
-  RETURN true;
-END $$;
+-- Include: transition
 
 -- Include: aliases
 

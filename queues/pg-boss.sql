@@ -105,6 +105,87 @@ SELECT j.id,
                       AND (SELECT state = 'active' FROM @table@
                             WHERE name = twin.queue AND id = j.id))
 
+-- Define: job_variables
+  -- These stand in for columns that only some releases have.
+  heartbeat_on constant timestamptz := NULL;
+  retry_delay_max constant integer := NULL;
+  notify constant boolean := false;
+
+  schema_name constant text := (parse_ident('@schema@.job'))[1];
+  reason constant jsonb := jsonb_build_object(
+    'value', jsonb_build_object('message', 'worker died', 'evidence', evidence));
+  job record;
+  failed_job jsonb;
+  backoff double precision;
+  retry_at timestamptz := now();
+
+-- Define: lock_attempt
+  SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean,
+         retry_delay::integer, retry_delay_max::integer, heartbeat_on::timestamptz,
+         keep_until::timestamptz, start_after::timestamptz
+    INTO job
+    FROM @table@ AS j
+   WHERE id = judged_id::uuid AND @is_active@
+     AND retry_count = judged_run::integer AND started_on = judged_lost_at
+   ORDER BY name LIMIT 1
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  job_key := judged_id || '/' || job.name;
+  is_last_attempt := job.retry_count >= job.retry_limit;
+
+-- Retries or fails the job as pg-boss's own expiry does.
+-- Define: change_job
+  IF death.deaths > 1 AND job.retry_backoff THEN
+    backoff := greatest(job.retry_delay, 1) * 2 ^ least(job.retry_count, 15) * (1 + random());
+    retry_at := now() + least(backoff, job.retry_delay_max) * interval '1 second';
+  ELSIF death.deaths > 1 THEN
+    retry_at := now() + job.retry_delay * interval '1 second';
+  END IF;
+
+  IF NOT death.failed THEN
+    job.keep_until := greatest(job.keep_until, retry_at + (job.keep_until - job.start_after));
+    BEGIN
+      IF death.deaths = 0 THEN
+        UPDATE @table@ AS j SET retry_limit = retry_limit + 1
+         WHERE name = job.name AND id = job.id AND retry_limit < 2147483647;
+      END IF;
+      IF job.heartbeat_on IS NULL THEN
+        UPDATE @table@ AS j
+           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until
+         WHERE name = job.name AND id = job.id;
+      ELSE
+        UPDATE @table@ AS j
+           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until,
+               heartbeat_on = NULL
+         WHERE name = job.name AND id = job.id;
+      END IF;
+      PERFORM FROM @schema@.queue WHERE name = job.name AND notify;
+      IF FOUND THEN
+        -- pg-boss derives its channel from the schema name as the application spells it.
+        PERFORM pg_notify('pgboss_' || left(encode(sha224(convert_to(spelling, 'UTF8')), 'hex'), 24),
+                          job.name)
+           FROM unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling;
+      END IF;
+      fate := CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END;
+    EXCEPTION WHEN unique_violation THEN
+      NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
+    END;
+  END IF;
+
+  IF fate IS NULL THEN
+    IF job.heartbeat_on IS NOT NULL THEN
+      UPDATE @table@ AS j SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
+    END IF;
+    UPDATE @table@ AS j
+       SET state = 'failed', output = reason, completed_on = now()
+     WHERE name = job.name AND id = job.id
+    RETURNING to_jsonb(j.*) INTO failed_job;
+    PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
+    fate := 'failed';
+  END IF;
+
 -- Section: install
 -- Include: relocate
 
@@ -227,102 +308,7 @@ BEGIN
     USING letter;
 END $$;
 
--- Retries or fails the job as pg-boss's own expiry does.
-CREATE OR REPLACE FUNCTION @transition@(
-  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-DECLARE
-  -- These stand in for columns that only some releases have.
-  heartbeat_on constant timestamptz := NULL;
-  retry_delay_max constant integer := NULL;
-  notify constant boolean := false;
-
-  schema_name constant text := (parse_ident('@schema@.job'))[1];
-  reason constant jsonb := jsonb_build_object(
-    'value', jsonb_build_object('message', 'worker died', 'evidence', evidence));
-  job record;
-  failed_job jsonb;
-  stop text;
-  death record;
-  backoff double precision;
-  retry_at timestamptz := now();
-  fate text;
-BEGIN
-  @check_presumption@;
-  SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean,
-         retry_delay::integer, retry_delay_max::integer, heartbeat_on::timestamptz,
-         keep_until::timestamptz, start_after::timestamptz
-    INTO job
-    FROM @table@ AS j
-   WHERE id = judged_id::uuid AND @is_active@
-     AND retry_count = judged_run::integer AND started_on = judged_lost_at
-   ORDER BY name LIMIT 1
-     FOR UPDATE;
-  IF NOT FOUND THEN
-    RETURN false;
-  END IF;
-  stop := @stop_effect@;
-  death := @home@.@prefix@_count_death(judged_id || '/' || job.name,
-                                         job.retry_count >= job.retry_limit, stop);
-
-  IF death.deaths > 1 AND job.retry_backoff THEN
-    backoff := greatest(job.retry_delay, 1) * 2 ^ least(job.retry_count, 15) * (1 + random());
-    retry_at := now() + least(backoff, job.retry_delay_max) * interval '1 second';
-  ELSIF death.deaths > 1 THEN
-    retry_at := now() + job.retry_delay * interval '1 second';
-  END IF;
-
-  IF NOT death.failed THEN
-    job.keep_until := greatest(job.keep_until, retry_at + (job.keep_until - job.start_after));
-    BEGIN
-      IF death.deaths = 0 THEN
-        UPDATE @table@ AS j SET retry_limit = retry_limit + 1
-         WHERE name = job.name AND id = job.id AND retry_limit < 2147483647;
-      END IF;
-      IF job.heartbeat_on IS NULL THEN
-        UPDATE @table@ AS j
-           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until
-         WHERE name = job.name AND id = job.id;
-      ELSE
-        UPDATE @table@ AS j
-           SET state = 'retry', output = reason, start_after = retry_at, keep_until = job.keep_until,
-               heartbeat_on = NULL
-         WHERE name = job.name AND id = job.id;
-      END IF;
-      PERFORM FROM @schema@.queue WHERE name = job.name AND notify;
-      IF FOUND THEN
-        -- pg-boss derives its channel from the schema name as the application spells it.
-        PERFORM pg_notify('pgboss_' || left(encode(sha224(convert_to(spelling, 'UTF8')), 'hex'), 24),
-                          job.name)
-           FROM unnest(ARRAY[schema_name, quote_ident(schema_name)]) AS spelling;
-      END IF;
-      IF stop IS NOT NULL THEN
-        PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, true);
-      END IF;
-      fate := CASE WHEN retry_at > now() THEN 'delayed' ELSE 'requeued' END;
-      @forfeit@;
-      @report_fate@;
-      RETURN true;
-    EXCEPTION WHEN unique_violation THEN
-      NULL;  -- The queue's policy allows no second job in state retry, so this one fails.
-    END;
-  END IF;
-
-  IF job.heartbeat_on IS NOT NULL THEN
-    UPDATE @table@ AS j SET heartbeat_on = NULL WHERE name = job.name AND id = job.id;
-  END IF;
-  UPDATE @table@ AS j
-     SET state = 'failed', output = reason, completed_on = now()
-   WHERE name = job.name AND id = job.id
-  RETURNING to_jsonb(j.*) INTO failed_job;
-  PERFORM @home@.@prefix@_dead_letter(failed_job, (SELECT max(version) FROM @schema@.version));
-  PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, false);
-  fate := 'failed';
-  @forfeit@;
-  @report_fate@;
-  RETURN true;
-END $$;
+-- Include: transition
 
 -- Include: aliases
 

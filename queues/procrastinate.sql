@@ -98,6 +98,72 @@ SELECT j.id::bigint,
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
  WHERE j.status = 'doing'
 
+-- Define: job_variables
+  queue_name constant text := 'default';  -- for a table without this column
+  abort_requested constant boolean := false;  -- likewise
+  job record;
+  must_fail boolean;
+  retry_at timestamptz := now();
+  wake_up text;
+
+-- Define: lock_attempt
+  SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text,
+         abort_requested::boolean
+    INTO job
+    FROM @table@
+   WHERE id = judged_id::bigint AND status = 'doing' AND attempts = judged_run::integer
+     FOR UPDATE;
+  IF NOT FOUND OR judged_lost_at IS DISTINCT FROM coalesce(
+       (SELECT a.taken_at FROM @home@.@records@ AS a,
+                               (SELECT job.attempts, job.worker_id) AS j
+         WHERE a.job_id = job.id AND @is_current@),
+       @attached_at@) THEN
+    RETURN false;
+  END IF;
+
+-- Retries or fails the job through Procrastinate's own functions, which honor an abort request and
+-- log the events. The delay is 10 seconds after the second death, and doubles up to an hour.
+-- Define: change_job
+  must_fail := death.failed;
+  IF death.deaths > 1 THEN
+    retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second';
+  END IF;
+
+  -- Sent at commit. A failed job releases its lock, so workers are woken in that case too.
+  wake_up := jsonb_build_object('type', 'job_inserted', 'job_id', job.id);
+  PERFORM pg_notify(channel, wake_up)
+     FROM unnest(ARRAY['procrastinate_any_queue_v1',
+                       'procrastinate_queue_v1#' || job.queue_name]) AS channel
+    WHERE octet_length(channel) < 64;
+
+  -- Procrastinate's functions and triggers use unqualified names. Other roles may be able to
+  -- create in its schema, so from here on every call has exact argument types.
+  PERFORM set_config('search_path',
+                     format('%I, pg_temp', (parse_ident('@schema@.procrastinate_jobs'))[1]), true);
+  IF NOT must_fail THEN
+    BEGIN
+      PERFORM @schema@.procrastinate_retry_job_v2(
+        job.id, retry_at, NULL::integer, NULL::varchar, NULL::varchar);
+    EXCEPTION WHEN unique_violation THEN
+      must_fail := true;  -- A waiting job has the same queueing lock, and replaces this one.
+    END;
+  END IF;
+  IF must_fail THEN
+    PERFORM @schema@.procrastinate_finish_job_v1(
+      job.id, 'failed'::@schema@.procrastinate_job_status, false);
+  END IF;
+  SET LOCAL search_path = pg_catalog, pg_temp;
+
+  must_fail := must_fail OR job.abort_requested IS TRUE;
+  -- A task's retry strategy counts attempts. The record must not match the next attempt.
+  IF death.deaths = 0 AND NOT must_fail THEN
+    UPDATE @table@ SET attempts = job.attempts WHERE id = job.id;
+    DELETE FROM @home@.@records@ WHERE job_id = job.id;
+  END IF;
+  fate := CASE WHEN must_fail THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+
 -- Section: install
 -- Include: relocate
 
@@ -146,84 +212,7 @@ END $$;
 
 -- Include: stops
 
--- Retries or fails the job through Procrastinate's own functions, which honor an abort request and
--- log the events. The delay is 10 seconds after the second death, and doubles up to an hour.
-CREATE OR REPLACE FUNCTION @transition@(
-  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-DECLARE
-  queue_name constant text := 'default';  -- for a table without this column
-  abort_requested constant boolean := false;  -- likewise
-  job record;
-  stop text;
-  death record;
-  must_fail boolean;
-  retry_at timestamptz := now();
-  wake_up text;
-  fate text;
-BEGIN
-  @check_presumption@;
-  SELECT id::bigint, attempts::integer, worker_id::bigint, queue_name::text,
-         abort_requested::boolean
-    INTO job
-    FROM @table@
-   WHERE id = judged_id::bigint AND status = 'doing' AND attempts = judged_run::integer
-     FOR UPDATE;
-  IF NOT FOUND OR judged_lost_at IS DISTINCT FROM coalesce(
-       (SELECT a.taken_at FROM @home@.@records@ AS a,
-                               (SELECT job.attempts, job.worker_id) AS j
-         WHERE a.job_id = job.id AND @is_current@),
-       @attached_at@) THEN
-    RETURN false;
-  END IF;
-  stop := @stop_effect@;
-  death := @home@.@prefix@_count_death(judged_id, false, stop);
-  must_fail := death.failed;
-  IF death.deaths > 1 THEN
-    retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second';
-  END IF;
-
-  -- Sent at commit. A failed job releases its lock, so workers are woken in that case too.
-  wake_up := jsonb_build_object('type', 'job_inserted', 'job_id', job.id);
-  PERFORM pg_notify(channel, wake_up)
-     FROM unnest(ARRAY['procrastinate_any_queue_v1',
-                       'procrastinate_queue_v1#' || job.queue_name]) AS channel
-    WHERE octet_length(channel) < 64;
-
-  -- Procrastinate's functions and triggers use unqualified names. Other roles may be able to
-  -- create in its schema, so from here on every call has exact argument types.
-  PERFORM set_config('search_path',
-                     format('%I, pg_temp', (parse_ident('@schema@.procrastinate_jobs'))[1]), true);
-  IF NOT must_fail THEN
-    BEGIN
-      PERFORM @schema@.procrastinate_retry_job_v2(
-        job.id, retry_at, NULL::integer, NULL::varchar, NULL::varchar);
-    EXCEPTION WHEN unique_violation THEN
-      must_fail := true;  -- A waiting job has the same queueing lock, and replaces this one.
-    END;
-  END IF;
-  IF must_fail THEN
-    PERFORM @schema@.procrastinate_finish_job_v1(
-      job.id, 'failed'::@schema@.procrastinate_job_status, false);
-  END IF;
-
-  IF stop IS NOT NULL OR must_fail OR job.abort_requested THEN
-    must_fail := must_fail OR job.abort_requested IS TRUE;
-    -- A task's retry strategy counts attempts. The record must not match the next attempt.
-    IF death.deaths = 0 AND NOT must_fail THEN
-      UPDATE @table@ SET attempts = job.attempts WHERE id = job.id;
-      DELETE FROM @home@.@records@ WHERE job_id = job.id;
-    END IF;
-    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT must_fail);
-  END IF;
-  fate := CASE WHEN must_fail THEN 'failed'
-               WHEN death.deaths > 1 THEN 'delayed'
-               ELSE 'requeued' END;
-  @forfeit@;
-  @report_fate@;
-  RETURN true;
-END $$;
+-- Include: transition
 
 -- Include: aliases
 

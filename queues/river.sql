@@ -10,59 +10,14 @@
 -- Records: ql3_river_attempts
 -- View: ql3_river
 -- Transition: ql3_river_put_back
--- Form: trigger
--- Index: ql3_river_started (state, attempted_at, id)
--- Index: WHERE attempted_at IS NOT NULL AND finalized_at IS NULL
--- Form: any
 -- Worker: attempted_by
 -- Retired: ql3_river_running ql3_river_finished
 
 -- Section: notes
--- Form: trigger
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
--- HOST:PID.
--- In Kubernetes, River's default client ID is enough.
---   host, _ := os.Hostname()
---   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
--- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
--- such process, and requeue a live job. Use that form for nothing else.
--- Form: column
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", and put the
--- environment variable QL3_WORKER in its client ID. Each client needs an ID of its own.
---   river.Config{ID: os.Getenv("QL3_WORKER"), ...}
--- Form: any
 -- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Once every worker
 -- has --presume-dead, raise it and JobTimeout above your longest job.
 -- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
 -- after its first death, and with River's default backoff after that.
-
--- An unwrapped session runs the trigger only until it has taken a job.
--- Define: when
-WHEN (current_setting('application_name') LIKE 'ql3:%'
-        OR concat(current_setting('@cache@_names', true)) = '')
-
--- Define: taker_name
-NEW.attempted_by[pg_catalog.cardinality(NEW.attempted_by)]::pg_catalog.text
-
--- Define: prepare
-    IF (worker[1] OPERATOR(pg_catalog.~~) 'ql3:%') IS NOT TRUE THEN
-      RETURN NULL;
-    END IF;
-
--- Define: taken
-NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
-        AND NEW.attempted_at IS NOT NULL
-
--- Define: record
-INSERT INTO @home@.@records@
-      SELECT NEW.id, NEW.attempted_at, worker[2], pg_catalog.statement_timestamp()
-       WHERE @reparse@
-          ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL
-
--- Define: finished
-NOT EXISTS (SELECT FROM @table@ AS j
-             WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
-               AND j.state = 'running' AND j.finalized_at IS NULL)
 
 -- Define: later_columns
 , incarnation_host text
@@ -108,53 +63,12 @@ j.attempted_by[cardinality(j.attempted_by)]::text
 -- Define: start_time
 j.attempted_at
 
--- Form: trigger
--- Define: running
-SELECT @job_values@,
-       @incarnation_columns@,
-       i.incarnation_host
-  FROM @job_relation@
-  LEFT JOIN @home@.@records@ AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
-  LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
- WHERE @is_running@
--- Form: any
-
--- Section: install
--- Include: relocate
-
--- Form: trigger
--- The "ql3 run" incarnation of each attempt. Unwrapped workers write nothing here.
-CREATE TABLE IF NOT EXISTS @home@.@records@ (
-  job_id       bigint,
-  attempted_at timestamptz,
-  incarnation  text COLLATE "C",
-  PRIMARY KEY (job_id, attempted_at)
-);
-ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS taken_at timestamptz;
-
--- Include: record
-
--- Form: column
--- Include: column
--- Form: any
--- Include: source
-
--- Include: stops
-
--- Cancels, discards or retries the job as River's JobRescuer does.
-CREATE OR REPLACE FUNCTION @transition@(
-  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-DECLARE
+-- Define: job_variables
   queue constant text := 'default';  -- for a table without this column
   channel constant text := (parse_ident('@schema@.river_job'))[1] || '.river_insert';
   job record;
-  stop text;
-  death @home@.@prefix@_deaths;
-  fate text;
-BEGIN
-  @check_presumption@;
+
+-- Define: lock_attempt
   SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
          scheduled_at::timestamptz, finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
     INTO job
@@ -165,9 +79,10 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  stop := @stop_effect@;
-  death := @home@.@prefix@_count_death(judged_id, job.attempt >= job.max_attempts, stop);
+  is_last_attempt := job.attempt >= job.max_attempts;
 
+-- Cancels, discards or retries the job as River's JobRescuer does.
+-- Define: change_job
   -- River's backoff grows with the number of errors, so a spared job gets none.
   IF death.deaths = 0 AND NOT death.failed THEN
     UPDATE @table@ SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
@@ -213,19 +128,24 @@ BEGIN
          errors = job.errors,
          metadata = job.metadata
    WHERE id = job.id;
-  IF stop IS NOT NULL OR job.finalized_at IS NOT NULL THEN
-    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
-                                         job.finalized_at IS NULL);
-  END IF;
   fate := CASE job.state
             WHEN 'available' THEN 'requeued'
             WHEN 'retryable' THEN 'delayed'
             WHEN 'cancelled' THEN 'cancelled'
             ELSE 'failed' END;
-  @forfeit@;
-  @report_fate@;
-  RETURN true;
-END $$;
+
+-- Section: install
+-- Include: relocate
+
+@create_records@
+
+-- Include: record
+
+-- Include: source
+
+-- Include: stops
+
+-- Include: transition
 
 -- Include: aliases
 

@@ -104,6 +104,62 @@ INSERT INTO @home@.@records@ (claim_id, listed_at, claimed_at)
 SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timestamp() AS clock (now)
     ON CONFLICT DO NOTHING;
 
+-- Define: job_variables
+  claim record;
+  job record;
+  app_now timestamp;
+
+-- Define: lock_attempt
+  SELECT c.created_at::timestamp,
+         (SELECT a.taken_at FROM @home@.@records@ AS a WHERE @is_current@) AS taken_at
+    INTO claim
+    FROM @table@ AS c
+   WHERE c.job_id = judged_id::bigint AND c.id = judged_run::bigint
+     AND judged_lost_at = coalesce(
+           (SELECT a.listed_at FROM @home@.@records@ AS a WHERE @is_current@), @attached_at@)
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+
+-- After its first death a job is ready again and keeps its concurrency slot, as when a worker shuts
+-- down. The delay is 10 seconds after the second death, and doubles up to an hour.
+-- Define: change_job
+  DELETE FROM @table@ WHERE id = judged_run::bigint;
+  SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
+    FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
+  fate := CASE WHEN death.failed THEN 'failed'
+               WHEN death.deaths > 1 THEN 'delayed'
+               ELSE 'requeued' END;
+
+  -- The current time in the application's zone. Zone offsets are multiples of 15 minutes.
+  app_now := (now() AT TIME ZONE 'UTC') + interval '15 minutes' * coalesce(
+    round(extract(epoch FROM claim.created_at - (claim.taken_at AT TIME ZONE 'UTC')) / 900), 0);
+
+  IF death.failed THEN
+    INSERT INTO @schema@.solid_queue_failed_executions (job_id, error, created_at)
+    VALUES (job.id,
+            jsonb_build_object('exception_class', 'SolidQueue::Processes::ProcessMissingError',
+                               'message', concat('worker died: ', evidence),
+                               'backtrace', '[]'::jsonb)::text,
+            app_now)
+        ON CONFLICT DO NOTHING;
+  ELSIF death.deaths <= 1 THEN
+    INSERT INTO @schema@.solid_queue_ready_executions (job_id, queue_name, priority, created_at)
+    VALUES (job.id, job.queue_name, job.priority, app_now)
+        ON CONFLICT DO NOTHING;
+  ELSE
+    INSERT INTO @schema@.solid_queue_scheduled_executions
+           (job_id, queue_name, priority, scheduled_at, created_at)
+    VALUES (job.id, job.queue_name, job.priority,
+            app_now + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second',
+            app_now)
+        ON CONFLICT DO NOTHING;
+  END IF;
+  IF fate <> 'requeued' THEN
+    PERFORM @home@.@prefix@_release_slot(job.concurrency_key, app_now);
+  END IF;
+
 -- Section: install
 -- Include: relocate
 
@@ -162,71 +218,7 @@ BEGIN
   END IF;
 END $$;
 
--- After its first death a job is ready again and keeps its concurrency slot, as when a worker shuts
--- down. The delay is 10 seconds after the second death, and doubles up to an hour.
-CREATE OR REPLACE FUNCTION @transition@(
-  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  claim record;
-  job record;
-  stop text;
-  death record;
-  app_now timestamp;
-  fate text;
-BEGIN
-  @check_presumption@;
-  stop := @stop_effect@;
-  DELETE FROM @table@ AS c
-   WHERE c.job_id = judged_id::bigint AND c.id = judged_run::bigint
-     AND judged_lost_at = coalesce(
-           (SELECT a.listed_at FROM @home@.@records@ AS a WHERE @is_current@), @attached_at@)
-  RETURNING c.created_at::timestamp,
-            (SELECT a.taken_at FROM @home@.@records@ AS a WHERE @is_current@) AS taken_at
-    INTO claim;
-  IF NOT FOUND THEN
-    RETURN false;
-  END IF;
-  SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
-    FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
-  death := @home@.@prefix@_count_death(judged_id, false, stop);
-  fate := CASE WHEN death.failed THEN 'failed'
-               WHEN death.deaths > 1 THEN 'delayed'
-               ELSE 'requeued' END;
-  @forfeit@;
-  @report_fate@;
-  IF stop IS NOT NULL OR death.failed THEN
-    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at, NOT death.failed);
-  END IF;
-
-  -- The current time in the application's zone. Zone offsets are multiples of 15 minutes.
-  app_now := (now() AT TIME ZONE 'UTC') + interval '15 minutes' * coalesce(
-    round(extract(epoch FROM claim.created_at - (claim.taken_at AT TIME ZONE 'UTC')) / 900), 0);
-
-  IF death.failed THEN
-    INSERT INTO @schema@.solid_queue_failed_executions (job_id, error, created_at)
-    VALUES (job.id,
-            jsonb_build_object('exception_class', 'SolidQueue::Processes::ProcessMissingError',
-                               'message', concat('worker died: ', evidence),
-                               'backtrace', '[]'::jsonb)::text,
-            app_now)
-        ON CONFLICT DO NOTHING;
-  ELSIF death.deaths <= 1 THEN
-    INSERT INTO @schema@.solid_queue_ready_executions (job_id, queue_name, priority, created_at)
-    VALUES (job.id, job.queue_name, job.priority, app_now)
-        ON CONFLICT DO NOTHING;
-    RETURN true;
-  ELSE
-    INSERT INTO @schema@.solid_queue_scheduled_executions
-           (job_id, queue_name, priority, scheduled_at, created_at)
-    VALUES (job.id, job.queue_name, job.priority,
-            app_now + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second',
-            app_now)
-        ON CONFLICT DO NOTHING;
-  END IF;
-  PERFORM @home@.@prefix@_release_slot(job.concurrency_key, app_now);
-  RETURN true;
-END $$;
+-- Include: transition
 
 -- Include: aliases
 

@@ -5,19 +5,6 @@
 
 namespace ql3::cli::watch {
 
-std::string fill_script(std::string_view text, const ScriptValues& values) {
-  std::string script;
-  for (std::size_t open = text.find('@'); open != text.npos; open = text.find('@')) {
-    const std::size_t close = text.find('@', open + 1);
-    const auto value = values.find(text.substr(open + 1, close - open - 1));
-    const bool is_name = close != text.npos && value != values.end();
-    script += text.substr(0, open);
-    script += is_name ? value->second : "@";
-    text.remove_prefix((is_name ? close : open) + 1);
-  }
-  return script += text;
-}
-
 Result query_pinned(Connection& connection, const std::string& statements) {
   return connection.query_script("SET LOCAL search_path = pg_catalog, pg_temp;" + statements,
                                  act_limit);

@@ -1,18 +1,16 @@
 // Fills in and runs the SQL files that the build embeds.
 #pragma once
 
-#include <map>
 #include <string>
 #include <string_view>
 
+#include "cli/presets/template.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::watch {
 
-using ScriptValues = std::map<std::string, std::string, std::less<>>;
-
-// Replaces each @name@ with its value, which must be quoted already.
-std::string fill_script(std::string_view text, const ScriptValues& values);
+using presets::fill_script;
+using presets::ScriptValues;
 
 // Runs the statements in one transaction that finds only built-in functions and operators.
 Result query_pinned(Connection& connection, const std::string& statements);

@@ -1,7 +1,6 @@
 #include "cli/inspect/reader.hpp"
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -28,26 +27,11 @@ constexpr const char* inspection_settings =
     "SET LOCAL lock_timeout = '2s'; SET LOCAL statement_timeout = '10s'; SET LOCAL jit = off;"
     "SET LOCAL row_security = off; SET LOCAL max_parallel_workers_per_gather = 0;";
 
-using InspectionSections = std::map<std::string, std::string>;
-
-// A definition is stored under its placeholder.
-void add_inspection_file(const std::string& preset, InspectionSections& sections) {
+void add_inspection_file(const std::string& preset, presets::Template& parts) {
   static const std::vector<std::string> files = presets::preset_files();
   const std::string file = fmt::format("inspect/{}.sql", preset);
   if (std::ranges::find(files, file) == files.end()) return;
-  constexpr std::string_view section = "-- Section: ";
-  constexpr std::string_view definition = "-- Define: ";
-  std::istringstream lines(presets::read_preset_file(file));
-  std::string current;
-  for (std::string line; std::getline(lines, line);) {
-    if (line.starts_with(section) || line.starts_with(definition)) {
-      current = line.starts_with(section) ? line.substr(section.size())
-                                          : "@" + line.substr(definition.size()) + "@";
-      sections[current].clear();
-    } else if (!line.empty() && !line.starts_with("--")) {
-      sections[current] += line + "\n";
-    }
-  }
+  parts.add(presets::read_preset_file(file));
 }
 
 std::string qualified_table(const std::string& schema, const std::string& name) {
@@ -95,27 +79,21 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 }
 
 std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {
-  InspectionSections sections;
-  const auto add = [&](const std::string& preset, InspectionSections& into) {
-    add_inspection_file(preset, into);
-    if (queue.preset.form == presets::Form::column) add_inspection_file(preset + "-column", into);
+  presets::Template parts;
+  const auto add = [&](const std::string& preset) {
+    add_inspection_file(preset, parts);
+    if (queue.preset.form == presets::Form::column) add_inspection_file(preset + "-column", parts);
   };
-  if (queue.preset.declared) add(presets::custom_table_preset, sections);
+  if (queue.preset.declared) add(presets::custom_table_preset);
   if (queue.preset.name != presets::custom_table_preset) {
-    InspectionSections own;
-    add(queue.preset.name, own);
+    const presets::Template of_table = parts;
+    add(queue.preset.name);
     if (queue.settings.table && !queue.settings.table->options.waiting.empty()) {
-      own.erase("@is_waiting@");
-      own.erase("@due_at@");
+      for (const char* option : {"is_waiting", "due_at"})
+        parts.define(option, of_table.expand(fmt::format("@{}@", option)));
     }
-    own.merge(sections);
-    sections = std::move(own);
   }
-  std::string text = sections[name];
-  for (const auto& [placeholder, definition] : sections) {
-    if (placeholder.starts_with('@')) presets::replace_in_template(text, placeholder, definition);
-  }
-  return text;
+  return parts.section(name);
 }
 
 // A missing table becomes one without rows or columns. The query supplies the columns from an

@@ -10,7 +10,7 @@ namespace ql3::cli::inspect {
 
 namespace {
 
-// A session notes a take only every 2 s; see queues/common/takers.sql.
+// A session notes a take only every 2 s; see queues/trigger/takers.sql.
 constexpr const char* noted_take_time =
     "to_timestamp(pg_sequence_last_value(pg_get_serial_sequence("
     "'@home@.@prefix@_takers', 'last_take')::regclass) + 3)";
@@ -68,9 +68,9 @@ struct LatestTake {
 // ql3's own notes and records know when a job was last taken, but not from which queue.
 LatestTake read_latest_take(QueueReader& reader, const presets::Queue& queue, std::string taken,
                             const watch::ScriptValues& values) {
-  presets::replace_in_template(taken, "@of_queue@", "IS NOT NULL");
   // The margin covers the rounding of the notes, and the clock of a worker.
-  presets::replace_in_template(taken, "@since@", "(latest.at - interval '10 s')");
+  taken = watch::fill_script(
+      taken, {{"of_queue", "IS NOT NULL"}, {"since", "(latest.at - interval '10 s')"}});
   const nlohmann::json row =
       reader.rows(queue, fmt::format(latest_take_query, noted_take_time, taken), values).at(0);
   return {row.at("is_recent") == true, row.at("is_deleted") == true};
@@ -115,11 +115,12 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
 
   const std::string taken = max_wait ? QueueReader::section(queue, "taken") : "true";
   const bool has_notes = max_wait && reader.has_table(queue, "takers");
-  std::string taken_here = taken;
-  const bool has_names = presets::replace_in_template(taken_here, "@of_queue@", "= w.queue");
-  presets::replace_in_template(
-      taken_here, "@noted_take@",
-      has_notes ? fmt::format("coalesce({} > @since@, false)", noted_take_time) : "false");
+  const bool has_names = taken.find("@of_queue@") != std::string::npos;
+  const std::string taken_here = watch::fill_script(
+      taken,
+      {{"of_queue", "= w.queue"},
+       {"noted_take",
+        has_notes ? fmt::format("coalesce({} > @since@, false)", noted_take_time) : "false"}});
   const std::string query = fmt::format(
       "SELECT queue, jobs, {} AS wait, CASE WHEN due < @since@ THEN ({}) IS NOT TRUE END"
       " AS is_stalled FROM ({}) AS w (queue, jobs, due) WHERE jobs > 0 ORDER BY due",

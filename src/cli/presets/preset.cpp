@@ -4,7 +4,6 @@
 #include <cctype>
 #include <filesystem>
 #include <iterator>
-#include <map>
 #include <set>
 #include <sstream>
 #include <stdexcept>
@@ -14,37 +13,31 @@
 #include <fmt/ranges.h>
 
 #include "cli/presets/preset_files.hpp"
+#include "cli/presets/template.hpp"
 #include "client/input/names.hpp"
 
 namespace ql3::cli::presets {
 
 namespace {
 
-// The value of a line "-- KEY: value".
-std::optional<std::string> directive(const std::string& line, std::string_view key) {
-  const std::string mark = fmt::format("-- {}: ", key);
-  if (!line.starts_with(mark)) return std::nullopt;
-  return line.substr(mark.size());
+std::string form_folder(Form form) { return form == Form::trigger ? "trigger/" : "column/"; }
+
+bool has_file(const std::string& path) {
+  static const std::vector<std::string> files = preset_files();
+  return std::ranges::binary_search(files, path);
 }
 
-// The lines after "-- Form: trigger" or "-- Form: column" belong only to that form.
-std::string read_template(const std::string& name, Form form) {
-  std::istringstream file(read_preset_file(name + ".sql"));
-  const std::string_view other_form = form == Form::trigger ? "column" : "trigger";
+// The file with the lines of each file that it includes.
+std::string read_template(const std::string& path, Form form) {
+  std::istringstream file(read_preset_file(path));
   std::string text;
-  bool is_skipping = false;
   for (std::string line; std::getline(file, line);) {
-    if (const auto only = directive(line, "Form")) {
-      is_skipping = *only == other_form;
-    } else if (is_skipping) {
-      continue;
-    } else if (const auto included = directive(line, "Include")) {
-      text += common_template(*included, form);
-    } else if (const auto standalone = directive(line, "Include-in-home")) {
+    if (line.starts_with("-- Include: ")) {
+      text += common_template(directive_values(line, "Include").front(), form);
+    } else if (line.starts_with("-- Include-in-home: ")) {
       // Users run such a file by hand too, so it knows only one schema.
-      std::string part = common_template(*standalone, form);
-      replace_in_template(part, "@schema@", "@home@");
-      text += part;
+      text += fill_script(common_template(directive_values(line, "Include-in-home").front(), form),
+                          {{"schema", "@home@"}});
     } else {
       text += line + "\n";
     }
@@ -52,46 +45,25 @@ std::string read_template(const std::string& name, Form form) {
   return text;
 }
 
-// The header is the section without a name. A definition is a section named like its placeholder,
-// and loses its comments and blank lines.
-std::map<std::string, std::string> split_sections(const std::string& text) {
-  std::map<std::string, std::string> sections;
-  std::istringstream lines(text);
-  std::string current;
-  for (std::string line; std::getline(lines, line);) {
-    if (const auto next = directive(line, "Section")) {
-      current = *next;
-    } else if (const auto defined = directive(line, "Define")) {
-      current = fmt::format("@{}@", *defined);
-      sections[current].clear();
-    } else if (!current.starts_with('@')) {
-      sections[current] += line + "\n";
-    } else if (!line.empty() && !line.starts_with("--")) {
-      sections[current] += (sections[current].empty() ? "" : "\n") + line;
-    }
-  }
-  return sections;
+// Adds FOLDER/NAME.sql, and what the form's folder has under that name.
+void add_files(const std::string& folder, const std::string& name, Form form, Template& parts) {
+  parts.add(read_template(folder + name + ".sql", form));
+  const std::string of_form = form_folder(form) + name + ".sql";
+  if (has_file(of_form)) parts.add(read_template(of_form, form));
 }
 
-std::string expand_definitions(std::string text,
-                               const std::map<std::string, std::string>& sections) {
-  // Definitions use each other, so no chain is longer than their number.
-  for (std::size_t round = 0; round <= sections.size(); ++round) {
-    bool changed = false;
-    for (const auto& [name, definition] : sections) {
-      if (name.starts_with('@') && replace_in_template(text, name, definition)) changed = true;
-    }
-    if (!changed) return text;
-  }
-  throw std::invalid_argument("a definition of the preset contains itself");
+Template with_defaults(const std::string& folder, const std::string& name, Form form) {
+  Template parts;
+  add_files("common/", "defaults", form, parts);
+  add_files(folder, name, form, parts);
+  return parts;
 }
 
 // Every name that follows "@home@." in the install script.
 std::vector<std::string> objects_in_home(const Preset& preset) {
   constexpr std::string_view mark = "@home@.";
-  std::string text = preset.install;
-  replace_in_template(text, "@prefix@", preset.prefix());
-  replace_in_template(text, "@records@", preset.records);
+  const std::string text =
+      fill_script(preset.install, {{"prefix", preset.prefix()}, {"records", preset.records}});
   std::set<std::string> names = {preset.source_name(), preset.requeue_name()};
   for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at + 1)) {
     const auto start = text.begin() + static_cast<std::ptrdiff_t>(at + mark.size());
@@ -111,18 +83,9 @@ void retire_other_form(const Preset& other, Preset& preset) {
   }
 }
 
-std::vector<std::string> header_values(const std::string& header, std::string_view key) {
-  std::vector<std::string> values;
-  std::istringstream lines(header);
-  for (std::string line; std::getline(lines, line);) {
-    if (const auto value = directive(line, key)) values.push_back(*value);
-  }
-  return values;
-}
-
 // A repeated key continues the value.
 std::string header_text(const std::string& header, std::string_view key) {
-  return fmt::format("{}", fmt::join(header_values(header, key), " "));
+  return fmt::format("{}", fmt::join(directive_values(header, key), " "));
 }
 
 TableOptions parse_declaration(const std::string& header) {
@@ -139,12 +102,12 @@ TableOptions parse_declaration(const std::string& header) {
 
 void parse_preset_header(const std::string& header, Preset& preset) {
   const auto required = [&](std::string_view key) {
-    const std::vector<std::string> values = header_values(header, key);
+    const std::vector<std::string> values = directive_values(header, key);
     if (values.size() == 1) return values.front();
     throw std::invalid_argument(
         fmt::format("preset {} needs one line \"-- {}: ...\"", preset.name, key));
   };
-  preset.has_column_form = !header_values(header, "Worker").empty();
+  preset.has_column_form = !directive_values(header, "Worker").empty();
   preset.releases = required("Releases");
   preset.default_schema = required("Schema");
   preset.table = required("Table");
@@ -154,10 +117,10 @@ void parse_preset_header(const std::string& header, Preset& preset) {
     preset.view = required("View");
     preset.transition = required("Transition");
   }
-  for (const std::string& limit : header_values(header, "Max-deaths")) {
+  for (const std::string& limit : directive_values(header, "Max-deaths")) {
     preset.default_max_deaths = std::stoi(limit);
   }
-  for (const std::string& line : header_values(header, "Columns")) {
+  for (const std::string& line : directive_values(header, "Columns")) {
     std::istringstream words(line);
     std::string table;
     words >> table;
@@ -165,7 +128,7 @@ void parse_preset_header(const std::string& header, Preset& preset) {
       preset.columns.push_back(fmt::format("{}.{}", table, column));
     }
   }
-  for (const std::string& line : header_values(header, "Retired")) {
+  for (const std::string& line : directive_values(header, "Retired")) {
     std::istringstream words(line);
     for (std::string name; words >> name;) preset.retired.push_back(name);
   }
@@ -174,24 +137,27 @@ void parse_preset_header(const std::string& header, Preset& preset) {
   std::getline(index, preset.index_definition);
 }
 
-void expand_templates(std::map<std::string, std::string> sections, Preset& preset) {
-  sections.merge(split_sections(common_template("defaults", preset.form)));
-  preset.notes += sections["notes"];
-  preset.check = sections["check"] + common_template("check", preset.form);
-  preset.install = expand_definitions(sections["install"], sections);
-  preset.triggers = expand_definitions("@triggers@\n", sections);
-  preset.finish = expand_definitions(sections["finish"], sections);
+std::string notes_of(const Template& parts) {
+  return parts.section("identity") + parts.section("notes");
+}
+
+void expand_templates(const Template& parts, Preset& preset) {
+  preset.notes += notes_of(parts);
+  preset.check = parts.section("check") + common_template("check", preset.form);
+  preset.install = parts.section("install");
+  preset.triggers = parts.expand("@triggers@\n");
+  preset.finish = parts.section("finish");
   preset.remove = common_template("remove");
-  preset.damage = expand_definitions(common_template("damage", preset.form), sections);
+  preset.damage = parts.expand(common_template("damage", preset.form));
 }
 
 Preset load_table_template(Form form) {
   Preset preset;
   preset.form = form;
-  auto sections = split_sections(common_template("table", form));
-  preset.revision = std::stoi(header_text(sections[""], "Revision"));
-  preset.default_max_deaths = std::stoi(header_text(sections[""], "Max-deaths"));
-  expand_templates(std::move(sections), preset);
+  const Template parts = with_defaults("common/", "table", form);
+  preset.revision = std::stoi(header_text(parts.section(Template::header), "Revision"));
+  preset.default_max_deaths = std::stoi(header_text(parts.section(Template::header), "Max-deaths"));
+  expand_templates(parts, preset);
   return preset;
 }
 
@@ -201,24 +167,26 @@ Preset load_preset_file(const std::string& name, Form form) {
   preset.kind = name;
   preset.form = form;
   std::replace(preset.kind.begin(), preset.kind.end(), '-', '_');
-  const std::string text = read_template(name, form);
-  auto sections = split_sections(text);
-  if (!header_values(sections[""], "Running").empty()) {
-    preset.declared = parse_declaration(sections[""]);
-    preset.column_options = {header_text(sections[""], "Worker"),
-                             header_text(sections[""], "Started")};
-    parse_preset_header(sections[""], preset);
-    preset.notes = sections["notes"];
+  Template own;
+  add_files("", name, form, own);
+  const std::string header = own.section(Template::header);
+  if (!directive_values(header, "Running").empty()) {
+    preset.declared = parse_declaration(header);
+    preset.column_options = {header_text(header, "Worker"), header_text(header, "Started")};
+    parse_preset_header(header, preset);
+    preset.notes = notes_of(own);
     return preset;
   }
-  if (!sections.contains("install")) {
+  if (own.section("install").empty()) {
     preset.is_script = true;
-    preset.install = text;
-    for (const std::string& line : header_values(text, "Undo")) preset.remove += line + "\n";
+    preset.install = read_template(name + ".sql", form);
+    for (const std::string& line : directive_values(preset.install, "Undo")) {
+      preset.remove += line + "\n";
+    }
     return preset;
   }
-  parse_preset_header(sections[""], preset);
-  expand_templates(std::move(sections), preset);
+  parse_preset_header(header, preset);
+  expand_templates(with_defaults("", name, form), preset);
   preset.objects = objects_in_home(preset);
   return preset;
 }
@@ -236,17 +204,12 @@ Preset table_template(Form form, const std::string& kind) {
 
 }  // namespace
 
-bool replace_in_template(std::string& text, std::string_view from, std::string_view to) {
-  bool found = false;
-  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-    text.replace(at, from.size(), to);
-    found = true;
-  }
-  return found;
-}
-
 std::string common_template(const std::string& name, Form form) {
-  return read_template("common/" + name, form);
+  const std::string of_form = form_folder(form) + name + ".sql";
+  if (has_file(of_form)) return read_template(of_form, form);
+  const Form other = form == Form::trigger ? Form::column : Form::trigger;
+  if (has_file(form_folder(other) + name + ".sql")) return {};
+  return read_template("common/" + name + ".sql", form);
 }
 
 std::vector<std::string> preset_names() {

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -58,7 +57,8 @@ struct Preset {
   std::string requeue_name() const { return prefix() + "_requeue"; }
 };
 
-// The template queues/common/NAME.sql, with its includes expanded.
+// NAME.sql in the form's folder of queues/, or else in queues/common, with its includes expanded.
+// Empty if only the other form has such a file.
 std::string common_template(const std::string& name, Form form = Form::trigger);
 
 // Sorted.
@@ -71,8 +71,5 @@ Preset load_preset(const std::string& name, Form form = Form::trigger);
 // The table template for one table. `name` is a declaration's, or else custom_table_preset.
 Preset preset_for_table(const std::string& name, const std::string& kind, const std::string& table,
                         const TableOptions& options);
-
-// Returns whether `from` occurred.
-bool replace_in_template(std::string& text, std::string_view from, std::string_view to);
 
 }  // namespace ql3::cli::presets

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <set>
 #include <sstream>
 
@@ -11,6 +10,7 @@
 
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/placeholders.hpp"
+#include "cli/presets/template.hpp"
 
 namespace ql3::cli::presets {
 
@@ -124,7 +124,7 @@ std::string column_remedy(const Preset& preset) {
       preset.declared ? "add " : "attach with --table and ");
 }
 
-std::map<std::string, std::string> placeholders_of(const Queue& queue) {
+ScriptValues placeholders_of(const Queue& queue) {
   const Preset& preset = queue.preset;
   const Settings& settings = queue.settings;
   const std::string schema = schema_in_sql(queue, queue.schema);
@@ -149,41 +149,41 @@ std::map<std::string, std::string> placeholders_of(const Queue& queue) {
   for (const std::string& each : queue.former_schemas) places.insert(schema_as_name(queue, each));
   if (!queue.installed_home.empty()) places.insert(schema_as_name(queue, queue.installed_home));
 
-  std::map<std::string, std::string> values = {
-      {"@schema@", schema},
-      {"'@schema@", schema_literal},
-      {"@schema_name@", schema_as_name(queue, queue.schema)},
-      {"@home@", home},
-      {"'@home@", home_literal},
-      {"@home_name@", schema_as_name(queue, queue.home())},
-      {"@own_schema@", schema_as_name(queue, own_schema_of(settings.kind))},
-      {"@places@", fmt::format("ARRAY[{}]", fmt::join(places, ", "))},
-      {"@prefix@", preset.prefix()},
-      {"@table@", table},
-      {"'@table@", table_literal},
-      {"'@table_name@", open_literal(preset.table)},
-      {"@source@", home + "." + preset.source_name()},
-      {"'@source@", home_literal + "." + preset.source_name()},
-      {"@transition@", home + "." + preset.requeue_name()},
-      {"'@transition@", home_literal + "." + preset.requeue_name()},
-      {"@view_name@", preset.view},
-      {"@transition_name@", preset.transition},
-      {"@index_name@", preset.index_name.empty() ? preset.prefix() : preset.index_name},
-      {"@records@", preset.records},
-      {"@home_names@", name_array(preset.objects)},
-      {"@retired_names@", name_array(preset.retired)},
-      {"@all_names@", name_array(all_names)},
-      {"@former_owner@", sql_literal(queue.trusts_installer ? queue.installer : "") + "::name"},
-      {"@installed_revision@", std::to_string(queue.installed_revision)},
-      {"@home_changes@", queue.installed_home != queue.home() ? "true" : "false"},
-      {"@settings@", sql_literal(installation_comment(queue))},
-      {"@repair@", repair_command(queue)},
-      {"@column_remedy@", column_remedy(preset)},
-      {"@releases@", preset.releases},
-      {"@columns@", fmt::format("{}", fmt::join(preset.columns, ", "))},
-      {"@max_deaths@", max_deaths},
-      {"@trust_pooler@", settings.trust_pooler ? "true" : "false"},
-      {"@cache@", fmt::format("ql3_preset.worker_{:x}", cache)}};
+  ScriptValues values = {
+      {"schema", schema},
+      {"'schema", schema_literal},
+      {"schema_name", schema_as_name(queue, queue.schema)},
+      {"home", home},
+      {"'home", home_literal},
+      {"home_name", schema_as_name(queue, queue.home())},
+      {"own_schema", schema_as_name(queue, own_schema_of(settings.kind))},
+      {"places", fmt::format("ARRAY[{}]", fmt::join(places, ", "))},
+      {"prefix", preset.prefix()},
+      {"table", table},
+      {"'table", table_literal},
+      {"'table_name", open_literal(preset.table)},
+      {"source", home + "." + preset.source_name()},
+      {"'source", home_literal + "." + preset.source_name()},
+      {"transition", home + "." + preset.requeue_name()},
+      {"'transition", home_literal + "." + preset.requeue_name()},
+      {"view_name", preset.view},
+      {"transition_name", preset.transition},
+      {"index_name", preset.index_name.empty() ? preset.prefix() : preset.index_name},
+      {"records", preset.records},
+      {"home_names", name_array(preset.objects)},
+      {"retired_names", name_array(preset.retired)},
+      {"all_names", name_array(all_names)},
+      {"former_owner", sql_literal(queue.trusts_installer ? queue.installer : "") + "::name"},
+      {"installed_revision", std::to_string(queue.installed_revision)},
+      {"home_changes", queue.installed_home != queue.home() ? "true" : "false"},
+      {"settings", sql_literal(installation_comment(queue))},
+      {"repair", repair_command(queue)},
+      {"column_remedy", column_remedy(preset)},
+      {"releases", preset.releases},
+      {"columns", fmt::format("{}", fmt::join(preset.columns, ", "))},
+      {"max_deaths", max_deaths},
+      {"trust_pooler", settings.trust_pooler ? "true" : "false"},
+      {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {
     values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));
   }
@@ -201,34 +201,15 @@ std::string as_table_owner(RunAs run_as, std::string_view body) {
 }
 
 std::string fingerprint_query(const Queue& queue) {
-  std::string query = common_template("fingerprint");
   const std::size_t templates = std::hash<std::string>()(
       queue.preset.install + queue.preset.triggers + common_template("prepare"));
-  replace_in_template(query, "@templates@", std::to_string(templates));
-  return query;
+  return fill_script(common_template("fingerprint"), {{"templates", std::to_string(templates)}});
 }
 
 }  // namespace
 
 std::string render(const Queue& queue, std::string_view text) {
-  const auto placeholders = placeholders_of(queue);
-  std::string sql;
-  while (!text.empty()) {
-    // A name is quoted differently where it begins a string literal.
-    const std::size_t start = text.starts_with("'@") ? 1 : 0;
-    const auto found =
-        text[start] == '@'
-            ? placeholders.find(std::string(text.substr(0, text.find('@', start + 1) + 1)))
-            : placeholders.end();
-    if (found == placeholders.end()) {
-      sql += text.front();
-      text.remove_prefix(1);
-    } else {
-      sql += found->second;
-      text.remove_prefix(found->first.size());
-    }
-  }
-  return sql;
+  return fill_script(text, placeholders_of(queue));
 }
 
 std::string application_notes(const Queue& queue) {

@@ -176,9 +176,8 @@ std::vector<std::string> ignored_columns(const TableOptions& options) {
   return names;
 }
 
-std::map<std::string, std::string> table_placeholders(const JobTable& table,
-                                                      const std::string& name,
-                                                      const std::string& functions) {
+ScriptValues table_placeholders(const JobTable& table, const std::string& name,
+                                const std::string& functions) {
   const TableOptions& options = table.options;
   const KeySql key(table.key, functions);
   const auto boolean = [](bool value) { return value ? "true" : "false"; };
@@ -194,53 +193,54 @@ std::map<std::string, std::string> table_placeholders(const JobTable& table,
   std::string search_path = "pg_catalog, ";
   for (const std::string& schema : table.search_path) search_path += sql_identifier(schema) + ", ";
 
-  std::map<std::string, std::string> values = {
-      {"@id_type@", key.id_type()},
-      {"@matches:j@", key.matches("j", "a.id", "a.keys")},
-      {"@is_wanted_row@", is_wanted_row},
-      {"@key_names@", sql_literal(array_parameter(key_names)) + "::name[]"},
-      {"@required_columns@", required_columns(table)},
-      {"@meaning@", meaning_of(table, KeySql(table.key, "ql3"))},
+  ScriptValues values = {
+      {"id_type", key.id_type()},
+      {"matches:j", key.matches("j", "a.id", "a.keys")},
+      {"is_wanted_row", is_wanted_row},
+      {"key_names", sql_literal(array_parameter(key_names)) + "::name[]"},
+      {"required_columns", required_columns(table)},
+      {"meaning", meaning_of(table, KeySql(table.key, "ql3"))},
       // In the planner's units. Without an index for the ID, each job's lookup repeats the scan.
-      {"@scan_cost_max@", key.is_indexed_id() ? "2000" : "200"},
-      {"@search_path@", search_path + "pg_temp"},
-      {"@ignored_columns@", sql_literal(array_parameter(ignored_columns(options)))},
-      {"@running_columns@", running_columns(table, true)},
-      {"@lock_columns@", running_columns(table, false)},
-      {"@key_is_id@", boolean(key.is_id())},
-      {"@inserter_runs@", boolean(options.inserter_runs)},
-      {"@can_requeue@", boolean(!options.requeue.empty())},
-      {"@can_fail@", boolean(!options.fail.empty())},
-      {"@has_type@", boolean(!options.type.empty())},
-      {"@requeue@", sql_or("--requeue", options.requeue, "")},
-      {"@fail@", sql_or("--fail", options.fail, "")},
-      {"@requeue_statement@", update("--requeue", options.requeue)},
-      {"@fail_statement@", update("--fail", options.fail)},
-      {"@fail_when@", sql_or("--fail-when", options.fail_when, "false")},
-      {"@then@", sql_or("--then", options.then, "")},
-      {"@then_statement@", then_statement(options.then)},
-      {"@waiting@", sql_or("--waiting", options.waiting, "false")},
-      {"@due@", sql_or("--due", options.due, "NULL::timestamptz")},
-      {"@has_pid@", boolean(!options.pid.empty())},
-      {"@pid@", sql_or("--pid", options.pid, "NULL")},
-      {"@type@", sql_or("--type", options.type, "NULL")}};
+      {"scan_cost_max", key.is_indexed_id() ? "2000" : "200"},
+      {"search_path", search_path + "pg_temp"},
+      {"ignored_columns", sql_literal(array_parameter(ignored_columns(options)))},
+      {"running_columns", running_columns(table, true)},
+      {"lock_columns", running_columns(table, false)},
+      {"key_is_id", boolean(key.is_id())},
+      {"inserter_runs", boolean(options.inserter_runs)},
+      {"can_requeue", boolean(!options.requeue.empty())},
+      {"can_fail", boolean(!options.fail.empty())},
+      {"has_fail_when", boolean(!options.fail_when.empty())},
+      {"has_type", boolean(!options.type.empty())},
+      {"requeue", sql_or("--requeue", options.requeue, "")},
+      {"fail", sql_or("--fail", options.fail, "")},
+      {"requeue_statement", update("--requeue", options.requeue)},
+      {"fail_statement", update("--fail", options.fail)},
+      {"fail_when", sql_or("--fail-when", options.fail_when, "false")},
+      {"then", sql_or("--then", options.then, "")},
+      {"then_statement", then_statement(options.then)},
+      {"waiting", sql_or("--waiting", options.waiting, "false")},
+      {"due", sql_or("--due", options.due, "NULL::timestamptz")},
+      {"has_pid", boolean(!options.pid.empty())},
+      {"pid", sql_or("--pid", options.pid, "NULL")},
+      {"type", sql_or("--type", options.type, "NULL")}};
   if (!options.worker.empty()) {
     const WorkerColumns named = worker_columns(options, table.columns);
-    values.insert({{"@worker_name@", named.worker_sql},
-                   {"@worker_column@", sql_literal(named.worker.name)},
-                   {"@start_time@", named.started_sql},
-                   {"@start_zone@", named.zone.empty() ? "NULL" : named.zone},
-                   {"@zone_is_known@", boolean(named.is_exact())},
-                   {"@key_columns@", key.columns("j", "")},
-                   {"@key_descending@", key.columns("j", " DESC")},
-                   {"@is_among_wanted@", key.is_among("ql3_ids", "ql3_keys")},
-                   {"@key_size@", std::to_string(table.key.size())}});
+    values.insert({{"worker_name", named.worker_sql},
+                   {"worker_column", sql_literal(named.worker.name)},
+                   {"start_time", named.started_sql},
+                   {"start_zone", named.zone.empty() ? "NULL" : named.zone},
+                   {"zone_is_known", boolean(named.is_exact())},
+                   {"key_columns", key.columns("j", "")},
+                   {"key_descending", key.columns("j", " DESC")},
+                   {"is_among_wanted", key.is_among("ql3_ids", "ql3_keys")},
+                   {"key_size", std::to_string(table.key.size())}});
   }
   for (const std::string_view row : {"NEW", "OLD", "job", "j", ""}) {
-    values[fmt::format("@running:{}@", row)] =
+    values[fmt::format("running:{}", row)] =
         qualified_condition(options.running, table.columns, row);
-    values[fmt::format("@id:{}@", row)] = key.id(row);
-    values[fmt::format("@keys:{}@", row)] = key.values(row);
+    values[fmt::format("id:{}", row)] = key.id(row);
+    values[fmt::format("keys:{}", row)] = key.values(row);
   }
   return values;
 }

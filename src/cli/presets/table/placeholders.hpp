@@ -1,18 +1,17 @@
 // The SQL that queues/common/table.sql takes from a job table's options and key.
 #pragma once
 
-#include <map>
 #include <string>
 
 #include "cli/presets/table/job_table.hpp"
+#include "cli/presets/template.hpp"
 
 namespace ql3::cli::presets {
 
 // `name` is the table's and `functions` the start of the names of ql3's functions, both qualified
 // and quoted. Throws OptionError.
-std::map<std::string, std::string> table_placeholders(const JobTable& table,
-                                                      const std::string& name,
-                                                      const std::string& functions);
+ScriptValues table_placeholders(const JobTable& table, const std::string& name,
+                                const std::string& functions);
 
 // The names in --ignore-columns. Throws OptionError.
 std::vector<std::string> ignored_columns(const TableOptions& options);

@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/template.hpp"
 #include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
 #include "cli/presets/table/installed.hpp"
@@ -112,8 +113,8 @@ TableOptions declared_options(const Preset& preset, const TableName& table) {
   TableOptions options = preset.declared.value_or(TableOptions());
   const std::string schema = sql_identifier(table.schema);
   for (std::string* text : {&options.requeue, &options.fail, &options.fail_when, &options.then}) {
-    replace_in_template(*text, "@table@", schema + "." + sql_identifier(table.name));
-    replace_in_template(*text, "@schema@", schema);
+    *text = fill_script(*text,
+                        {{"table", schema + "." + sql_identifier(table.name)}, {"schema", schema}});
   }
   return options;
 }

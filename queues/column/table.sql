@@ -1,6 +1,13 @@
--- The definitions of table.sql for --worker and --started. They complete column.sql.
+-- The definitions of --table with --worker and --started. They complete record.sql.
 --
 -- The job's row names its one holder. ql3 keeps a record only of the jobs that it has requeued.
+
+-- Section: identity
+-- Start each worker with "ql3 run --presume-dead 60s -- COMMAND", and have it write the environment
+-- variable QL3_WORKER anywhere in the column of --worker.
+-- Limitation: every statement that takes a job must set both --worker and --started. A job that is
+-- taken without that still names an earlier worker, and can be requeued when that one dies.
+-- ql3 reads the running rows at each survey. A large table needs an index for --running.
 
 -- Define: job_columns
 id @id_type@, keys text[], worker_name text, lost_at timestamptz, started_at timestamptz
@@ -134,15 +141,6 @@ SELECT j.id,
 a.deaths > 0 AND a.requeued_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
                  > statement_timestamp()
 
--- Define: names_sessions
-false
-
--- Define: stop_is_futile
-false
-
--- Define: attempt_holders
-ARRAY[attempt.holder]
-
 -- Define: is_sole_holder
 NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = job.id AND @is_delayed@)
        AND (@can_fail@ OR NOT EXISTS (
@@ -194,7 +192,6 @@ DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
 -- Define: other_damage
 @column_damage@
 
--- An ID is the key, or the text of a row with the key's values, unless it is a hash.
 -- Define: create_records
 CREATE TABLE IF NOT EXISTS @home@.@records@ (
   id          @id_type@ PRIMARY KEY,
@@ -207,30 +204,19 @@ CREATE TABLE IF NOT EXISTS @home@.@records@ (
   next_worker text   -- of a later attempt that a supervisor has seen
 );
 CREATE INDEX IF NOT EXISTS @prefix@_requeued_at ON @home@.@records@ (requeued_at);
-CREATE OR REPLACE FUNCTION @home@.@prefix@_keys_of(job_id text) RETURNS text[]
-LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  IF @key_size@ = 1 THEN
-    RETURN ARRAY[job_id];
-  END IF;
-  RETURN ARRAY(SELECT coalesce(field[2], regexp_replace(field[1], E'(["\\\\])\\1', E'\\1', 'g'))
-                 FROM regexp_matches(job_id, '[(,](?:"((?:[^"]|"")*)"|([^",()]+))', 'g') AS field);
-END $$;
-CREATE OR REPLACE FUNCTION @home@.@prefix@_is_local() RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  IF to_regclass('pg_dist_partition') IS NULL THEN
-    RETURN true;
-  END IF;
-  RETURN NOT EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = '@table@'::regclass);
-END $$;
-CREATE OR REPLACE FUNCTION @home@.@prefix@_row_xmin(job_id text, ql3_keys text[]) RETURNS xid
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-DECLARE
-  ql3_id constant @id_type@ := job_id;
-  ql3_xmin xid;
-BEGIN
-  SELECT xmin INTO ql3_xmin FROM @table@ WHERE @is_wanted_row@;
-  RETURN ql3_xmin;
-END $$;
+
+-- Define: forget_observations
+
+-- Define: comment_on_trigger
+
+-- Define: lock_row
+PERFORM FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE
+
+-- Define: recall_dead_worker
+
+-- Define: locked_job
+@wanted_job@
+
+-- Define: after_requeue
+UPDATE @home@.@records@ SET row_xmin = @home@.@prefix@_row_xmin(judged_id, keys)
+   WHERE id = ql3_id AND NOT must_fail

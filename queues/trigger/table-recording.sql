@@ -1,4 +1,4 @@
--- How the triggers of table.sql record a job's holders. These definitions complete record.sql.
+-- How the triggers of --table record a job's holders. These definitions complete record.sql.
 --
 -- Only a write to a running row costs a write here. The end of an attempt leaves its record for the
 -- next pruning. Under SERIALIZABLE, a read of ql3's tables would make the transactions of unrelated
@@ -185,7 +185,7 @@ BEGIN
   END IF;
 END $$;
 
--- Define: trigger_damage
+-- Define: more_trigger_damage
 (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
          FROM pg_trigger AS taken,
               LATERAL (SELECT taken.tgtype & 4 <> 0) AS sees (inserts),

@@ -1,4 +1,4 @@
--- The functions that the triggers of table-trigger.sql call, besides that of record.sql.
+-- The functions that the triggers of table-recording.sql call, besides that of record.sql.
 
 -- Whether a job has ever been ended by its taker, or by another process. Without a key, two
 -- workers cannot wait for each other here.

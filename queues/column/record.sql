@@ -1,5 +1,5 @@
 -- The column form: there is no trigger, and a worker puts $QL3_WORKER, which is its tag, anywhere in
--- the name that it writes into the job's row. This replaces record.sql.
+-- the name that it writes into the job's row. ql3 records nothing when a job is taken.
 
 CREATE INDEX IF NOT EXISTS @prefix@_incarnations_tag ON @home@.@prefix@_incarnations (left(id, 20));
 
@@ -89,7 +89,7 @@ EXCEPTION WHEN lock_not_available THEN
   NULL;  -- The next call prunes.
 END $$;
 
--- Replaces that of record.sql, after a change of form.
+-- Replaces that of trigger/record.sql, after a change of form.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_named_incarnations() RETURNS SETOF text
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

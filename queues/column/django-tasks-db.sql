@@ -1,0 +1,3 @@
+-- Section: identity
+-- Worker identity: ql3 run --presume-dead 60s --
+--   sh -c 'exec python manage.py db_worker --no-reload --worker-id "${QL3_WORKER:-worker}"'

@@ -1,0 +1,55 @@
+-- The functions that --table needs with --worker and --started; see table.sql.
+
+-- An ID is the key, or the text of a row with the key's values, unless it is a hash.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_keys_of(job_id text) RETURNS text[]
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF @key_size@ = 1 THEN
+    RETURN ARRAY[job_id];
+  END IF;
+  RETURN ARRAY(SELECT coalesce(field[2], regexp_replace(field[1], E'(["\\\\])\\1', E'\\1', 'g'))
+                 FROM regexp_matches(job_id, '[(,](?:"((?:[^"]|"")*)"|([^",()]+))', 'g') AS field);
+END $$;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_local() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF to_regclass('pg_dist_partition') IS NULL THEN
+    RETURN true;
+  END IF;
+  RETURN NOT EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = '@table@'::regclass);
+END $$;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_row_xmin(job_id text, ql3_keys text[]) RETURNS xid
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  ql3_id constant @id_type@ := job_id;
+  ql3_xmin xid;
+BEGIN
+  SELECT xmin INTO ql3_xmin FROM @table@ WHERE @is_wanted_row@;
+  RETURN ql3_xmin;
+END $$;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_advice(doubt text, changed text[]) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN CASE
+    WHEN doubt = 'unnamed' THEN format(
+      'Column %I does not name one worker of ql3 run. Put the environment variable QL3_WORKER in it.',
+      @worker_column@)
+    WHEN doubt = 'undated' THEN
+      'The column of --started is not set, so the job may have been taken after its worker''s end.'
+    WHEN doubt = 'stale' THEN
+      'This job was taken again without a change to --worker or --started, which still name the '
+      'attempt that ql3 has requeued. Every statement that takes a job must set both.'
+    WHEN doubt = 'zone' THEN
+      'The worker has ended, but --started has no time zone, and the job may have been taken later. '
+      'State the zone: @repair@ --started "COLUMN AT TIME ZONE ''NAME''"'
+@limit_advice@
+  END;
+END $$;
+
+-- Include: record
+
+-- Include: deletions

@@ -1,0 +1,61 @@
+-- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over.
+-- Every source uses this frame. Its preset supplies lock_attempt and change_job.
+CREATE OR REPLACE FUNCTION @transition@(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp @transition_settings@ AS $$
+#variable_conflict use_column
+DECLARE
+  is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
+  -- Locking the attempt may set these.
+  job_key text := judged_id;          -- where several jobs can have one ID, what tells them apart
+  is_last_attempt boolean := false;   -- by the queue's own limit
+  is_new_job boolean := false;        -- earlier deaths under this key were those of another job
+  may_be_spared boolean := true;      -- a stop that was meant for another job costs it no attempt
+  -- Changing the job reads the first two, and sets the third.
+  stop text;                          -- see stop_effect_on
+  death @home@.@prefix@_deaths;
+  fate text;                          -- requeued, delayed, failed or cancelled
+@job_variables@
+BEGIN
+  -- 1. A presumption may have been revoked since the verdict.
+  IF is_presumed THEN
+    IF NOT @home@.@prefix@_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+      RETURN false;
+    END IF;
+  END IF;
+
+  -- 2. Lock the job, and return false unless it is still in the attempt that was checked.
+@lock_attempt@
+
+  -- 3. Count the death. Without a recent stop, only the first job of a batch looks for one.
+  IF current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
+    stop := @home@.@prefix@_stop_effect(judged_id, judged_run, judged_lost_at);
+    IF stop = 'spared' AND NOT may_be_spared THEN
+      stop := 'named';
+    END IF;
+  END IF;
+  death := @home@.@prefix@_count_death(job_key, is_last_attempt, stop, is_new_job);
+
+  -- 4. Requeue or fail the job.
+@change_job@
+
+  -- 5. A wrapper that was presumed dead must now kill its worker.
+  IF is_presumed THEN
+    PERFORM @home@.@prefix@_presumption_used();
+  END IF;
+
+  -- 6. Report the outcome to "ql3 requeue" and to the supervisor's log. Each notice costs a system
+  -- call on both sides, so one notice covers all the requeued jobs of a batch.
+  IF fate IN ('failed', 'cancelled')
+     OR current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
+    PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
+                                         fate IN ('requeued', 'delayed'));
+  END IF;
+  IF fate <> 'requeued' THEN
+    RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
+  ELSIF current_setting('@cache@_reported', true) IS DISTINCT FROM 'on' THEN
+    PERFORM set_config('@cache@_reported', 'on', true);
+    RAISE INFO 'kind %: requeued', @settings@::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+  END IF;
+  RETURN true;
+END $$;

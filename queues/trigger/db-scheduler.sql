@@ -1,0 +1,3 @@
+-- Section: identity
+-- Worker identity: ql3 run --presume-dead 60s --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
+-- JDBC takes the tag only from its URL, so name the variable that holds it.

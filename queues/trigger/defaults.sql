@@ -1,0 +1,108 @@
+-- Definitions of the form with a trigger; see record.sql. A preset defines taken, record and finished.
+
+-- Define: event
+UPDATE
+
+-- Define: when
+
+-- What runs under the job table's lock. No trigger names a column, because PostgreSQL would refuse
+-- to drop or retype it.
+-- Define: triggers
+DROP TRIGGER IF EXISTS ql3_taken ON @table@;
+DROP TRIGGER IF EXISTS ql3_truncated ON @table@;
+CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
+  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();
+@start_recording@
+
+-- Define: start_recording
+@taken_trigger@
+
+-- Define: taken_trigger
+CREATE TRIGGER ql3_taken AFTER @event@ ON @table@
+  FOR EACH ROW @when@
+  EXECUTE FUNCTION @home@.@prefix@_taken();
+
+-- Declarations of the trigger, and statements that run before "record" and write nothing.
+-- Define: variables
+
+-- Define: prepare
+
+-- Statements with which the trigger can return early.
+-- Define: shortcut
+
+-- For "ql3 doctor"; see takers.sql. A queue that keeps no time of its last take also calls
+-- note_taker whenever note_is_due, which is every 2 s in a session.
+-- Define: taker_name
+worker[3] OPERATOR(pg_catalog.||) ':' OPERATOR(pg_catalog.||) worker[4]
+
+-- Define: note_taker
+PERFORM @home@.@prefix@_note_taker(worker[2], CASE WHEN @reparse@ THEN @taker_name@ END);
+
+-- Define: first_take
+@note_taker@
+
+-- Define: note_is_due
+(pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('@cache@_noted_until', true))::pg_catalog.float8)
+
+-- The share of the trigger's writes that first prune the records.
+-- Define: prune_rate
+0.002
+
+-- In such a transaction, a read of a table that workers write could make them fail to serialize.
+-- Define: is_serializable
+(pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
+
+-- Deletes the records of finished attempts. Matching by ctid spares a record renewed meanwhile.
+-- Define: delete_finished
+DELETE FROM @home@.@records@
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM @home@.@records@ AS a
+                                WHERE @finished@
+                                  FOR UPDATE SKIP LOCKED))
+
+-- The records may be the only trace of a take; see takers.sql. Graphile Worker's have no taken_at.
+-- Define: prune
+WITH pruned AS (
+        @delete_finished@
+        RETURNING *)
+      SELECT setval(last_take, moment)
+        FROM (SELECT NULL::timestamptz AS taken_at) AS none,
+             LATERAL (SELECT date_part('epoch', taken_at)::bigint FROM pruned
+                       ORDER BY 1 DESC NULLS LAST LIMIT 1) AS latest (moment),
+             CAST(pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take') AS regclass) AS last_take
+       WHERE moment > coalesce(pg_sequence_last_value(last_take), 0)
+
+-- Define: recorded_incarnations
+SELECT incarnation FROM @home@.@records@
+
+-- Define: records_fit
+true
+
+-- Define: host_and_pid
+'{}'::text[]
+
+-- For damage.sql: sets `fault` if the trigger does not see every take.
+-- Define: check_trigger
+  IF fault IS NULL THEN
+    WITH RECURSIVE tree (member) AS (
+      SELECT jobs.oid UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = member)
+    SELECT format('trigger ql3_taken on %s is missing or disabled', member::regclass) INTO fault
+      FROM tree
+     WHERE (SELECT (SELECT pronamespace FROM pg_proc WHERE oid = tgfoid) FROM pg_trigger
+             WHERE tgrelid = member AND tgname = 'ql3_taken' AND tgenabled IN ('O', 'A'))
+           IS DISTINCT FROM coalesce(home, 0)
+       AND (member = jobs.oid OR (SELECT relispartition FROM pg_class WHERE oid = member))
+     LIMIT 1;
+  END IF;
+  -- Citus takes a table over when it gets a foreign key to a reference table.
+  IF thorough AND to_regclass('pg_dist_partition') IS NOT NULL THEN
+    IF EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = jobs.oid) THEN
+      fault := 'Citus now manages the table, which then needs --no-trigger or --worker';
+    END IF;
+  END IF;
+
+-- Define: trigger_damage
+(SELECT format('trigger ql3_truncated on %s is missing or disabled', jobs.oid::regclass)
+        WHERE NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = 'ql3_truncated'
+                             AND tgenabled IN ('O', 'A')))

@@ -1,0 +1,2 @@
+-- Section: identity
+-- Worker identity: ql3 run --presume-dead 60s -- python manage.py db_worker --no-reload

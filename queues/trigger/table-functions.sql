@@ -1,0 +1,145 @@
+-- The functions with which the source of --table decides among a job's holders; see table.sql.
+
+-- Revision 3 had this function.
+DO $$
+BEGIN
+  EXECUTE format('DROP FUNCTION IF EXISTS %I.%I(boolean)', @home_name@, '@prefix@_note_ending');
+END $$;
+
+-- Include: table-writes
+
+-- A taker reports the first job that it ends. Until one has, any attempt that is over was therefore
+-- ended by another process. The result is then false, as in the table of endings, and otherwise NULL.
+-- Pruning notes such attempts too, so a sample of the records is enough.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_inferred_ending() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF current_setting('@cache@_none_ended', true) = statement_timestamp()::text THEN
+    RETURN NULL;
+  ELSIF EXISTS (SELECT FROM (SELECT * FROM @home@.@records@ ORDER BY taken_at, id LIMIT 1000) AS a
+                 WHERE a.ended_attempt IS NOT NULL
+                    OR a.taker <> '' AND (SELECT @running:j@ FROM @table@ AS j WHERE @matches:j@) IS NOT TRUE) THEN
+    RETURN false;
+  END IF;
+  PERFORM set_config('@cache@_none_ended', statement_timestamp()::text, true);
+  RETURN NULL;
+END $$;
+
+-- Whether a write that changed these columns looks like the statement with which jobs are taken: it
+-- changes nothing that a take would not, or all of the several columns that a take does.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_resembles_take(
+  changed text[], only_unwrapped_since date DEFAULT NULL)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN changed = '{}' OR changed && @running_columns@::text[] OR EXISTS (
+    SELECT FROM @home@.@prefix@_takes AS t
+     WHERE (only_unwrapped_since IS NULL OR NOT t.wrapped AND t.day >= only_unwrapped_since)
+       AND (changed <@ t.columns OR cardinality(t.columns) > 1 AND t.columns <@ changed
+                                    AND NOT changed <@ @ignored_columns@::text[]));
+END $$;
+
+-- Tells a takeover from an edit, for a job that several processes have written. Only a change to a
+-- plain column of --running is certainly a takeover.
+-- hidden: an ignored write may be the takeover of a worker that is not wrapped, and had not yet
+-- taken a job in that session.
+-- twice: the queue's own timeout, such as Laravel's retry_after, has given a live job to a second
+-- worker.
+-- edited: another job has changed this one, for example its priority, and only that worker is alive.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_shared_doubt(
+  taker text, holders text[], edits jsonb, taken_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF EXISTS (SELECT FROM jsonb_array_elements_text(edits -> '') AS edit
+              WHERE @home@.@prefix@_resembles_take(string_to_array(edit, E'\n'),
+                                                   (taken_at AT TIME ZONE 'UTC')::date - 1)) THEN
+    RETURN 'hidden';
+  END IF;
+  RETURN (
+    SELECT CASE WHEN count(*) FILTER (WHERE i.incarnation = taker OR wrote.like_a_take) > 1 THEN 'twice'
+                WHEN NOT bool_or(i.incarnation = taker OR wrote.a_takeover IS TRUE) THEN 'edited' END
+      FROM @home@.@prefix@_incarnation_states AS i,
+           LATERAL (SELECT bool_or(@home@.@prefix@_resembles_take(changed)),
+                           bool_or(changed && @lock_columns@::text[])
+                      FROM jsonb_array_elements_text(edits -> i.incarnation) AS edit,
+                           string_to_array(edit, E'\n') AS changed) AS wrote (like_a_take, a_takeover)
+     WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
+END $$;
+
+-- The position of the holder that the source names. It is a dead one only if all are dead. A
+-- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
+-- the job.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_deciding_holder(holders text[], times timestamptz[])
+RETURNS integer LANGUAGE plpgsql STABLE STRICT SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (
+    SELECT h.place
+      FROM unnest(holders, times) WITH ORDINALITY AS h (holder, written_at, place)
+      LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = h.holder
+     ORDER BY h.holder = '' DESC,
+              (i.incarnation_state = 'running') IS TRUE DESC,
+              (i.incarnation_state <> 'lapsed' AND h.written_at <= i.incarnation_ended_at) IS TRUE,
+              (i.incarnation_status = 0 AND @takers_finish@ IS NULL) IS TRUE DESC,
+              (i.incarnation_state = 'presumed') IS TRUE DESC,
+              i.incarnation_ended_at DESC, h.place
+     LIMIT 1);
+END $$;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_advice(doubt text, changed text[]) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  columns constant text := (SELECT string_agg(quote_ident(name), ',')
+                              FROM unnest(@ignored_columns@::text[] || changed) AS name);
+BEGIN
+  RETURN CASE
+    WHEN doubt = 'taken' THEN
+      'The process that took this job was not started by ql3 run, or its tag did not reach the '
+      'database.'
+    WHEN doubt = 'inserted' AND @inserter_runs@ THEN
+      'The process that inserted this running job was not started by ql3 run.'
+    WHEN doubt = 'inserted' THEN
+      'This job was inserted as running. If the process that inserts a job also executes it, run: '
+      '@repair@ --inserter-runs'
+    WHEN doubt = 'written' AND NOT @home@.@prefix@_resembles_take(changed) THEN format(
+      'A process outside ql3 run changed %s of this running job, and may have taken it over. If '
+      'such a change is harmless, run: @repair@ --ignore-columns %L',
+      array_to_string(changed, ', '), columns)
+    WHEN doubt = 'written' THEN
+      'A process outside ql3 run updated this running job, and may have taken it over.'
+    WHEN doubt = 'hidden' THEN
+      'A process outside ql3 run changed ignored columns of this job in the way that such a process '
+      'takes jobs, and may have taken it over. Start every worker with ql3 run.'
+    WHEN doubt = 'twice' THEN
+      'Two live workers have taken this job, and both may be running it. Raise the queue''s own '
+      'timeout above your longest job.'
+    WHEN doubt = 'edited' THEN
+      'The worker that took this job is not known to be alive. Another worker has changed the job, '
+      'and may have taken it over. Requeue it if that worker only edits jobs.'
+    WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
+    WHEN doubt = 'unseen' THEN
+      'This job was changed without being recorded, for example while triggers were disabled.'
+    WHEN doubt = 'handoff' THEN
+      'The process that took this job has ended, but it may have handed the job on. Recovery starts '
+      'once a worker has both taken and finished a job.'
+@limit_advice@
+  END;
+END $$;
+
+-- Whether the table is small, or has an index for --running. The settings undo the reader's.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_scan_is_cheap() RETURNS boolean LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_seqscan = on SET enable_bitmapscan = on
+SET jit = off AS $$
+DECLARE
+  plan json;
+BEGIN
+  EXECUTE $scan$EXPLAIN (FORMAT json) SELECT FROM @table@ AS j WHERE @running:j@$scan$ INTO plan;
+  RETURN (plan #>> '{0, Plan, Total Cost}')::float8 <= @scan_cost_max@;
+END $$;
+
+-- IMMUTABLE makes the planner call this, and leave the scan out of the plan.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_may_scan() RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN @home@.@prefix@_scan_is_cheap();
+END $$;
+
+-- Include: record
