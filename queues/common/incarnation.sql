@@ -43,9 +43,8 @@ ALTER TABLE @schema@.@prefix@_incarnations
   ADD COLUMN IF NOT EXISTS away_since    timestamptz,  -- the last gap in its renewals
   ADD COLUMN IF NOT EXISTS returned_at   timestamptz,
   ADD COLUMN IF NOT EXISTS heard_at      timestamptz,  -- the last sign of life, or excuse, since then
-  ADD COLUMN IF NOT EXISTS closed_at     timestamptz,  -- since when it has had no session
   ADD COLUMN IF NOT EXISTS presumed_at   timestamptz,
-  ADD COLUMN IF NOT EXISTS presumed_on   timestamptz,  -- the start of the server at that time
+  ADD COLUMN IF NOT EXISTS presumed_on   timestamptz,  -- the start of the server, at a witness's last note
   ADD COLUMN IF NOT EXISTS presumed_by   text,         -- the rule
   ADD COLUMN IF NOT EXISTS forfeited     boolean NOT NULL DEFAULT false;  -- a job was requeued
 

@@ -25,9 +25,9 @@ servers_lock = threading.RLock()
 until = functools.partial(wait_until, pause=0.25, limit=T + 90)
 
 
-def new_server(primary=None, **settings):
+def new_server(primary=None, max_connections=400, **settings):
     with servers_lock:
-        server = Server(f"silent_{next(numbers)}", primary, fsync="off", max_connections=400, **settings)
+        server = Server(f"silent_{next(numbers)}", primary, fsync="off", max_connections=max_connections, **settings)
     if not primary:
         rules = Path(server.data, "pg_hba.conf")
         rules.write_text("local all +has_password md5\nhost all all 127.0.0.1/32 trust\n" + rules.read_text())
@@ -95,7 +95,7 @@ class Host(Logged):
     def sessions(self, of_wrapper=True, of_worker=True):
         return self.rig.value(
             "SELECT array_agg(pid) FROM pg_stat_activity WHERE datname = current_database()"
-            " AND (%s AND application_name = %s OR %s AND starts_with(application_name, %s))",
+            " AND (%s AND split_part(application_name, ' - ', 1) = %s OR %s AND starts_with(application_name, %s))",
             of_wrapper, f"wrapper {self.name}", of_worker, self.column("left(id, 20)")) or []
 
     def lose_sessions(self, **whose):
@@ -137,6 +137,7 @@ class Rig:
         self.folder.mkdir()
         self.cleanup, self.checks, self.notes, self.routes = contextlib.ExitStack(), [], [], []
         self.login, self.password, self.session, self.began = self.name, "first", None, None
+        self.peer_program = PROGRAM
 
     def open(self, server=None, attacher=PROGRAM):
         self.server = server or shared_server()
@@ -233,7 +234,8 @@ class Rig:
             self.value("INSERT INTO jobs VALUES (1, 'queued')")
         self.victim = self.host("victim", habit, route, **options)
         until(lambda: habit == "idle" or self.runs(), "the job to start")
-        peers = [self.host("peer", route=peer_route), self.host("bystander", "idle")] if self.several else []
+        peers = [self.host("peer", route=peer_route, program=self.peer_program),
+                 self.host("bystander", "idle", program=self.peer_program)] if self.several else []
         self.settle(self.victim, sign or (RENEWED if route else "backend IS NOT NULL"))
         self.peers = [self.settle(peer, RENEWED) for peer in peers]
         return self.victim
@@ -242,7 +244,7 @@ class Rig:
         """Call this when the event has begun. A single worker's successor starts now."""
         self.began = time.monotonic()
         if not self.peers:
-            self.peers = [self.host("peer", route=self.peer_route)]
+            self.peers = [self.host("peer", route=self.peer_route, program=self.peer_program)]
 
     def runs(self, job=1):
         path = self.folder / f"job.{job}"
@@ -267,8 +269,8 @@ class Rig:
         until(lambda: "peer" in self.runs(), "the job's next run")
         took = time.monotonic() - self.began
         self.notes.append(f"the job ran again after {took:.1f} s")
-        # On an overloaded machine, a gap in another wrapper's renewals rightly rules out "closed".
-        if self.value(f"SELECT count(returned_at) FROM {INCARNATIONS}") and rule == "closed":
+        # On an overloaded machine, another wrapper can lose its connection, which rightly rules out "closed".
+        if self.value(f"SELECT count(returned_at) FROM {INCARNATIONS} AS i WHERE to_jsonb(i) -> 'lost_session' IS DISTINCT FROM 'false'") and rule == "closed":
             rule = self.victim.column("presumed_by")
         self.supervisor.expect("requeued")
         self.check(f'presumed dead by the rule "{rule}"' in self.supervisor.output() and took > (T - 4 if rule == "silent" else 5),

@@ -322,11 +322,12 @@ def password_rotated_with_set_role(rig):
 
 @row()
 def password_rotated_and_sessions_lost(rig):
-    """The price of the rule "closed": the job runs twice."""
+    """The price of the rule "closed": once a wrapper has the new password, the job runs twice."""
     victim = rig.open().cast()
     rotate_password(rig)
     victim.lose_sessions()
     rig.event()
+    rig.host("fresh", "idle")
     rig.expect_rerun("closed")
     rig.check(victim.poll() is None, "the wrapper cannot learn of it")
 

@@ -4,6 +4,9 @@ While it has the job, it appends its name to the file job.ID, whatever happens t
     polls   it keeps a session, and uses it twice a second
     brief   it opens a connection for each statement, and closes it at once
     locks   it keeps a transaction open that has locked the job's row
+    copies  it also begins a COPY in that transaction, and sends no data
+    waits   it also waits for that lock in a second session
+    queries it also runs a statement that takes an hour in that transaction
     sleeps  it keeps a session, and does not use it once it has the job
     idle    it polls, and takes no job
     greedy  it polls, and takes every job
@@ -28,6 +31,15 @@ def run(job):
         time.sleep(0.25)
 
 
+def block(cursor, job):
+    if HABIT == "copies":
+        cursor.copy_expert("COPY jobs FROM STDIN", os.fdopen(os.pipe()[0]))
+    elif HABIT == "waits":
+        psycopg2.connect(os.environ["WORKER_DSN"]).cursor().execute("SELECT FROM jobs WHERE id = %s FOR UPDATE", [job])
+    elif HABIT == "queries":
+        cursor.execute("SELECT pg_sleep(3600)")
+
+
 connection, has_job = None, False
 while True:
     try:
@@ -38,9 +50,10 @@ while True:
         cursor.execute(TAKE, [HABIT == "greedy" or (HABIT != "idle" and not has_job)])
         for (taken,) in cursor.fetchall():
             has_job = True
-            if HABIT == "locks":
+            if HABIT in ("locks", "copies", "waits", "queries"):
                 cursor.execute("BEGIN; SELECT FROM jobs WHERE id = %s FOR UPDATE", [taken])
             threading.Thread(target=run, args=[taken]).start()
+            block(cursor, taken)
         if has_job and HABIT in ("locks", "sleeps"):
             threading.Event().wait()
         if HABIT == "brief":

@@ -26,7 +26,7 @@ namespace ql3::cli {
 
 namespace {
 
-// The wrapper renews every 2 s, and a gap of 4 s is a break. presume.sql relies on both.
+// The wrapper renews every 2 s, and a gap of 4 s is a break. routes.sql relies on both.
 constexpr std::chrono::seconds presumption_lease{12};
 
 struct WrapperOptions {
@@ -96,8 +96,9 @@ Run declare_wrapper(CLI::App& app) {
   app.positionals_at_end();
   CLI::Option* const presume = add_duration(
       app, "--presume-dead", options->presume_after, presumption_lease, std::chrono::hours(24),
-      "requeue the worker's jobs once it has been silent for this long, or 7 s after all its "
-      "connections have closed; the worker is never frozen (recommended: 60s)");
+      "requeue the worker's jobs once it has been silent for this long, or all its connections "
+      "have been closed for a tenth of it (at least 7 s); the worker is never frozen (recommended: "
+      "60s)");
   app.add_flag("--no-freeze", launch.no_freeze,
                "only record exits: never freeze the worker, and never presume it dead")
       ->excludes(presume);

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/log.hpp"
 #include "cli/run/exit_record.hpp"
 #include "cli/run/server_response.hpp"
 #include "cli/run/system.hpp"
@@ -46,21 +47,28 @@ void Duties::take_stops() {
 }
 
 void Duties::witness(bool is_due) {
+  const int breaks = registry_.breaks();
+  bool needs_entry = false;
   in_groups(
       tables_,
       [&](const Registration& each) {
         return each.table.can_presume && (each.is_witness || is_due);
       },
-      [this](TableGroup group) {
-        const std::optional<Milliseconds> wait = registry_.witness(group);
-        if (!wait || *wait >= launch_.renewal_interval()) return;
+      [&](TableGroup group) {
+        const Turn turn = registry_.witness(group);
+        for (const std::string& session : turn.terminated) {
+          log::warn("terminated session {}, which is presumed dead, to requeue its job", session);
+        }
+        needs_entry = needs_entry || turn.needs_entry;
+        if (!turn.wait || *turn.wait >= launch_.renewal_interval()) return;
         witness_at_ =
-            earliest_time(witness_at_, BootClock::now() + std::max(*wait, Milliseconds(250)));
+            earliest_time(witness_at_, BootClock::now() + std::max(*turn.wait, Milliseconds(250)));
       },
       [this](const std::string& table, const StoreError& error) {
         warnings_.warn(
             fmt::format("cannot check on the other workers in {}: {}", table, error.what()));
       });
+  if (registry_.breaks() == breaks) entry_test_.run(needs_entry);
 }
 
 void Duties::follow_up(bool is_pooled) {

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "cli/run/entry_test.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/registrations.hpp"
@@ -40,6 +41,7 @@ class Duties {
   Registrations& tables_;
   TagCheck& tag_check_;
   RoundWarnings& warnings_;
+  EntryTest entry_test_{launch_, registry_, tables_, warnings_};
   bool is_stopping_ = false;
   std::optional<Clock::Time> witness_at_;
 };

@@ -48,6 +48,9 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        c.reltuples > 10000, {},
        EXISTS (SELECT FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || '_tag_in')::name
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
+       EXISTS (SELECT FROM pg_catalog.pg_proc
+                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_entry')::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
@@ -162,7 +165,7 @@ std::vector<IncarnationTable> Registry::tables() {
     if (result.boolean(row, 1)) trusted_.insert(oid);
     found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
                      result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
-                     result.boolean(row, 7)});
+                     result.boolean(row, 7), result.boolean(row, 8)});
     seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
   return found;
@@ -240,18 +243,37 @@ std::vector<Lease::Stop> Registry::take_stops(TableGroup tables, bool stopping) 
   return stops;
 }
 
-std::optional<Milliseconds> Registry::witness(TableGroup tables) {
-  const auto branch = [](const IncarnationTable& /*table*/, std::string_view prefix) {
-    return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
+Turn Registry::witness(TableGroup tables) {
+  const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
+    if (!table.tests_entry) return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
+    return fmt::format(
+        "wait_ms::text, needs_entry::text, session FROM {}_turn($1::text, true)"
+        " LEFT JOIN pg_catalog.unnest(terminated) AS session ON true",
+        prefix);
   };
   const Result result = call_each(tables, branch, false);
-  std::optional<Milliseconds> soonest;
+  Turn turn;
   for (int row = 0; row < result.rows(); ++row) {
-    if (result.is_null(row, 1)) continue;
-    const Milliseconds wait(result.integer(row, 1));
-    soonest = std::min(wait, soonest.value_or(wait));
+    if (result.integer(row, 0) < 0) continue;
+    if (!result.is_null(row, 1)) {
+      const Milliseconds wait(result.integer(row, 1));
+      turn.wait = std::min(wait, turn.wait.value_or(wait));
+    }
+    turn.needs_entry = turn.needs_entry || result.text(row, 2) == "true";
+    if (!result.is_null(row, 3)) {
+      turn.terminated.push_back(ascii_text(clean_text(result.text(row, 3), 100)));
+    }
   }
-  return soonest;
+  return turn;
+}
+
+void Registry::report_entry(TableGroup tables, Entry entry) {
+  const char* const failure = entry == Entry::login_rejected ? "'login'" : "'connection'";
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_entry($1::text, {})::text, NULL, NULL", prefix,
+                       entry == Entry::admitted ? "NULL" : failure);
+  };
+  call_each(tables, branch, false);
 }
 
 bool Registry::report_children(TableGroup tables, const ChildReport& report) {

@@ -24,6 +24,7 @@ struct IncarnationTable {
   bool can_presume = false;  // false for one of 1.2.0 too, and for a custom source
   bool is_crowded = false;   // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;  // its source finds QL3_WORKER in the job's row, and needs no tag
+  bool tests_entry = false;  // false for a preset of release 1.3.0, which takes no test connections
 };
 
 // Tables that are served in one transaction.
@@ -46,6 +47,16 @@ struct Renewal {
   Renewed result = Renewed::missing;
   bool is_witness = false;  // it is this wrapper's turn to check on the others
 };
+
+// What a witness learns in its turn.
+struct Turn {
+  std::optional<Milliseconds> wait;     // until it should look again, if before its next turn
+  bool needs_entry = false;             // a presumption is near, and needs a test connection
+  std::vector<std::string> terminated;  // sessions, each as "PID of worker TAG"
+};
+
+// The result of a test connection.
+enum class Entry { admitted, login_rejected, no_connection };
 
 // How the wrapper's own connection reaches the server.
 enum class Route {
@@ -102,8 +113,9 @@ class Registry {
   std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   std::vector<Lease::Stop> take_stops(TableGroup tables, bool stopping);
-  // Checks on the late wrappers, and returns the time until the next may be presumed dead.
-  std::optional<Milliseconds> witness(TableGroup tables);
+  // Checks on the late wrappers.
+  Turn witness(TableGroup tables);
+  void report_entry(TableGroup tables, Entry entry);
   // Returns whether one of the sources can use the ends of sessions.
   bool report_children(TableGroup tables, const ChildReport& report);
   std::vector<OwnSession> own_sessions();

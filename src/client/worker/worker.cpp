@@ -46,6 +46,13 @@ Silence silence_column(const nlohmann::json& row) {
   silence.outlived = flag("outlived");
   silence.is_sole = flag("sole");
   silence.rule = text_column(*found, "rule");
+  if (const auto seconds = natural_column(*found, "closed_for")) {
+    silence.closed_for = std::chrono::seconds(*seconds);
+  }
+  silence.is_refused = flag("refused");
+  for (const auto& pid : found->value("sessions", nlohmann::json::array())) {
+    if (pid.is_number_unsigned()) silence.sessions.push_back(pid.get<int>());
+  }
   return silence;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/claims.hpp"
 
@@ -20,11 +21,14 @@ struct Silence {
 
   std::optional<UnixTime> since;  // its last renewal
   Awaits awaits = Awaits::unstated;
-  std::chrono::seconds after{};  // the silence that a lease's expiry or a presumption takes
-  bool has_witness = false;      // another wrapper runs that can bring either about
-  bool outlived = false;         // the job was taken after the wrapper's end
-  bool is_sole = false;          // the end of the wrapper's container would settle the job
-  std::string rule;              // of a presumption
+  std::chrono::seconds after{};        // the silence that a lease's expiry or a presumption takes
+  bool has_witness = false;            // another wrapper runs that can bring either about
+  bool outlived = false;               // the job was taken after the wrapper's end
+  bool is_sole = false;                // the end of the wrapper's container would settle the job
+  std::string rule;                    // of a presumption
+  std::chrono::seconds closed_for{7};  // what the rule "closed" takes
+  bool is_refused = false;             // the witnesses cannot open a test connection
+  std::vector<int> sessions;           // the worker's open sessions, which a requeue terminates
 
   bool ends_by_itself() const { return awaits == Awaits::release || has_witness; }
 

@@ -3,6 +3,7 @@
 #include <string>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 #include <sys/wait.h>
 
@@ -51,10 +52,17 @@ ProbeAnswer presumed_death(const std::string& tag, const Silence& silence) {
   nlohmann::json evidence = {{"incarnation", tag}, {"ended", "presumed"}, {"observed", false}};
   std::string reason = fmt::format("worker {} {}", tag, presumed_dead_phrase);
   if (silence.rule == "closed") {
-    reason += R"( by the rule "closed": all its connections have been closed for 7 s)";
+    reason += fmt::format(R"( by the rule "closed": all its connections have been closed for {} s)",
+                          silence.closed_for.count());
   } else if (silence.rule == "silent") {
     reason +=
         fmt::format(R"( by the rule "silent": it has been silent for {} s)", silence.after.count());
+  }
+  if (!silence.sessions.empty()) {
+    evidence["sessions"] = silence.sessions;
+    reason += fmt::format("; a requeue terminates its open {} {}",
+                          silence.sessions.size() == 1 ? "session" : "sessions",
+                          fmt::join(silence.sessions, ", "));
   }
   if (!silence.rule.empty()) evidence["rule"] = ascii_text(clean_text(silence.rule, 20));
   return incarnation_ended(reason, evidence);
@@ -75,6 +83,10 @@ std::string outlook_of_silence(const Silence& silence) {
                                "for " +
                                    std::to_string(seconds) + " s");
     case Silence::Awaits::presumption:
+      if (silence.is_refused) {
+        return "is silent, and may be locked out; the job will not recover until the other "
+               "workers' wrappers can open a new connection";
+      }
       return silence.has_witness
                  ? fmt::format(
                        "is silent; the job recovers by itself once none of the worker's "

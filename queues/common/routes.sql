@@ -1,0 +1,153 @@
+-- The clocks on which the silence of a wrapper is measured; see presume.sql. A role has two routes
+-- to the server, the direct one and the one through a pooler. A route's clock advances while some
+-- wrapper reports over it, so an outage does not count, and the time of short-lived wrappers adds up.
+--
+-- Witnesses take turns, so that a renewal costs the same however many wrappers there are.
+CREATE TABLE IF NOT EXISTS @home@.@prefix@_witness_turns (
+  role     name,
+  pooled   boolean,
+  taken_at timestamptz NOT NULL,
+  PRIMARY KEY (role, pooled)
+);
+ALTER TABLE @home@.@prefix@_witness_turns
+  DROP COLUMN IF EXISTS steadiest,
+  DROP COLUMN IF EXISTS steadiest_at,
+  ADD COLUMN IF NOT EXISTS clock         interval NOT NULL DEFAULT '0',
+  ADD COLUMN IF NOT EXISTS counted_at    timestamptz NOT NULL DEFAULT now(),  -- when it read so
+  ADD COLUMN IF NOT EXISTS running_since timestamptz NOT NULL DEFAULT now(),  -- its last standstill
+  -- The clock at the first and the last of a series of test connections that all succeeded
+  ADD COLUMN IF NOT EXISTS first_entry   interval,
+  ADD COLUMN IF NOT EXISTS last_entry    interval,
+  ADD COLUMN IF NOT EXISTS refused_at    timestamptz;  -- the last test connection failed then
+
+DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_witness_turns;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON @home@.@prefix@_witness_turns
+  FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_incarnation_guard();
+
+-- Renews as incarnation_renew does, whose results released wrappers rely on. There is one more
+-- result, 'forfeited'. `is_witness` asks the caller to take its turn; see witness.sql.
+--
+-- patience: the argument of --presume-dead, or NULL.
+-- direct: the end of the caller's session would show that its container has ended.
+-- reconnected: the caller has lost its connection since its last renewal.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_attend(
+  tag text, will_freeze boolean, patience interval, direct boolean, saw_tag boolean,
+  reconnected boolean, OUT result text, OUT is_witness boolean)
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+DECLARE
+  own_backend constant integer := CASE WHEN direct AND patience IS NOT NULL THEN pg_backend_pid() END;
+  me record;
+  moment timestamptz;
+  was_away boolean;
+BEGIN
+  is_witness := false;
+  IF patience < '12 seconds' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a worker is presumed dead after at least 12 seconds';
+  END IF;
+  SELECT * INTO me FROM @home@.@prefix@_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     FOR UPDATE;
+  moment := clock_timestamp();
+  was_away := me.server_started IS NOT NULL
+              AND (reconnected OR me.renewed_at < moment - me.lease / 3);
+  -- The server's time may step back, so a renewal erases what witnesses noted instead of outdating it.
+  IF FOUND AND (was_away OR coalesce(me.presumed_on, me.heard_at, me.presumed_at) IS NOT NULL
+                OR (me.presume_after, me.backend, me.tag_seen)
+                   IS DISTINCT FROM (patience, own_backend, saw_tag)) THEN
+    UPDATE @home@.@prefix@_incarnations
+       SET presume_after = patience, backend = own_backend, tag_seen = saw_tag,
+           heard_at = NULL, heard_clock = NULL, closed_clock = NULL, worker_active_at = NULL,
+           presumed_at = NULL, presumed_by = NULL, presumed_on = NULL,
+           open_sessions = NULL, presumption_used = false,
+           steady_since = CASE WHEN was_away THEN moment ELSE steady_since END,
+           away_since = CASE WHEN was_away THEN renewed_at ELSE away_since END,
+           returned_at = CASE WHEN was_away THEN moment ELSE returned_at END,
+           lost_session = CASE WHEN was_away THEN reconnected ELSE lost_session END,
+           -- PgBouncer's application_name_add_host appends the address of its client.
+           has_own_pool = pooled AND NOT inet_client_addr() <<= ANY ('{127.0.0.0/8,::1}')
+                          AND substring(current_setting('application_name') FROM ' - (unix|.*(?=:))')
+                              IN ('unix', '127.0.0.1', '::1', host(inet_client_addr()))
+     WHERE id = me.id;
+  END IF;
+
+  result := @home@.@prefix@_incarnation_renew(tag, will_freeze);
+  IF me.forfeited THEN
+    result := 'forfeited';
+  END IF;
+  IF patience IS NULL OR result NOT IN ('renewed', 'release') THEN
+    RETURN;
+  END IF;
+
+  -- A wrapper with an outdated password can prove nothing, so it leaves the turns to the others.
+  moment := clock_timestamp();
+  UPDATE @home@.@prefix@_witness_turns
+     SET taken_at = moment
+   WHERE (role, pooled) = (SELECT role, pooled FROM @home@.@prefix@_witness_turns
+                            WHERE role = session_user AND pooled = me.pooled
+                              AND abs(date_part('epoch', moment - taken_at))
+                                  > CASE WHEN me.refusal IS NULL THEN 1 ELSE 3 END
+                              FOR UPDATE SKIP LOCKED);
+  is_witness := FOUND;
+  IF is_witness THEN
+    PERFORM @home@.@prefix@_advance_clocks(me.id, reconnected);
+  ELSIF NOT EXISTS (SELECT FROM @home@.@prefix@_witness_turns
+                     WHERE role = session_user AND pooled = me.pooled) THEN
+    INSERT INTO @home@.@prefix@_witness_turns (role, pooled, taken_at)
+    VALUES (session_user, me.pooled, moment) ON CONFLICT DO NOTHING;
+    is_witness := true;
+  END IF;
+END $$;
+
+-- Counts the time since the last turn. Of a gap of more than 4 s, only the part counts in which this
+-- witness has renewed steadily. A pooled witness also shows that the server is up, so it advances
+-- both clocks. A direct one would not notice that a pooler is down, or that its pool is full.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_advance_clocks(witness text, reconnected boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  me record;
+  route record;
+  counts_from timestamptz;
+BEGIN
+  SELECT pooled, renewed_at, steady_since INTO me FROM @home@.@prefix@_incarnations WHERE id = witness;
+  FOR route IN
+    SELECT pooled, counted_at, abs(date_part('epoch', me.renewed_at - counted_at)) > 4 AS stood_still
+      FROM @home@.@prefix@_witness_turns
+     WHERE role = session_user AND pooled <= me.pooled
+       AND counted_at NOT BETWEEN me.renewed_at AND me.renewed_at + interval '4 s'
+       FOR UPDATE SKIP LOCKED
+  LOOP
+    counts_from := least(me.renewed_at,
+                         greatest(route.counted_at, CASE WHEN route.stood_still THEN me.steady_since END));
+    UPDATE @home@.@prefix@_witness_turns
+       SET clock = clock + (me.renewed_at - counts_from), counted_at = me.renewed_at,
+           running_since = CASE WHEN route.stood_still THEN counts_from ELSE running_since END,
+           -- After an outage, a wrapper needs the time of a new series to get in.
+           first_entry = CASE WHEN NOT (route.stood_still AND reconnected) THEN first_entry END
+     WHERE role = session_user AND pooled = route.pooled;
+  END LOOP;
+END $$;
+
+-- Records a wrapper's test connection. After a success, that connection makes the call with NULL.
+-- Otherwise the wrapper's usual one does, with 'login' if the login was rejected, or 'connection'.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_entry(tag text, failure text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+BEGIN
+  SELECT id, pooled, refusal INTO me FROM @home@.@prefix@_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF me.refusal IS DISTINCT FROM failure THEN
+    UPDATE @home@.@prefix@_incarnations SET refusal = failure WHERE id = me.id;
+  END IF;
+  UPDATE @home@.@prefix@_witness_turns
+     SET first_entry = CASE WHEN failure IS NOT NULL THEN NULL
+                            WHEN last_entry > clock - interval '5 s' THEN coalesce(first_entry, clock)
+                            ELSE clock END,
+         last_entry = CASE WHEN failure IS NULL THEN clock END,
+         refused_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() END
+   WHERE role = session_user AND pooled = me.pooled;
+END $$;

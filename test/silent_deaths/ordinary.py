@@ -1,0 +1,320 @@
+"""Rows of the matrix in which a death or a disturbance meets ordinary operation: recycling, reapers, long statements and full pools."""
+
+import contextlib
+import itertools
+import signal
+import socket
+import struct
+import threading
+import time
+from pathlib import Path
+
+import psycopg2
+from release import build_cli
+from rig import RENEWED, new_server, until
+from rows import ROWS, rotate_password, row
+from wrapped import Session, dsn_of, send
+
+
+@contextlib.contextmanager
+def repeating(step):
+    """Calls step(pause) again and again, in a thread. pause(seconds) returns early at the end."""
+    done = threading.Event()
+
+    def loop():
+        while not done.is_set():
+            step(done.wait)
+
+    thread = threading.Thread(target=loop)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+# Witnesses that do not last
+
+def recycle(rig, seconds):
+    """Replaces the other workers with idle ones that each live for this long. The victim's job then waits for a worker."""
+    count = len(rig.peers) or 1
+    for peer in rig.peers:
+        peer.terminate()
+    numbers = itertools.count()
+
+    def step(pause):
+        rig.peers = [rig.host(f"recycled{next(numbers)}", "idle") for _ in range(count)]
+        pause(seconds)
+        for peer in rig.peers:
+            peer.terminate()
+            peer.wait()
+
+    rig.began = time.monotonic()
+    with repeating(step):
+        until(lambda: rig.value("SELECT status = 'queued' FROM jobs"), "the requeue")
+    rig.peers = [rig.host("peer")]
+
+
+@row(8)
+def host_lost_and_workers_recycled(rig, seconds):
+    rig.open().cast().pause()
+    recycle(rig, seconds)
+    rig.expect_rerun("silent")
+
+
+@row(5)
+def container_killed_and_workers_recycled(rig, seconds):
+    rig.open().cast().vanish()
+    recycle(rig, seconds)
+    rig.expect_rerun("closed")
+
+
+@row(1, 15)
+def host_lost_and_sessions_reaped(rig, seconds):
+    rig.open().cast().pause()
+    rig.event()
+    reaper = Session(dsn_of(rig.server))
+
+    def reap(pause):
+        pause(seconds)
+        reaper.rows("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s AND state = 'idle'", rig.name)
+
+    with repeating(reap):
+        rig.expect_rerun("silent")
+
+
+def beside_a_stalling_wrapper(rig, end, rule):
+    victim = rig.open().cast()
+    stalling = rig.settle(rig.host("stalling", "idle"), RENEWED).tree()
+
+    def stall(pause):
+        send(stalling, signal.SIGSTOP)
+        pause(5)
+        send(stalling, signal.SIGCONT)
+        pause(0.6)
+
+    with repeating(stall):
+        end(victim)
+        rig.event()
+        rig.expect_rerun(rule)
+
+
+@row()
+def host_lost_and_a_wrapper_stalls(rig):
+    beside_a_stalling_wrapper(rig, lambda victim: victim.pause(), "silent")
+
+
+@row()
+def container_killed_and_a_wrapper_stalls(rig):
+    beside_a_stalling_wrapper(rig, lambda victim: victim.vanish(), "closed")
+
+
+@row()
+def host_lost_and_a_witness_cannot_log_in(rig):
+    victim = rig.open().cast()
+    stale = [*rig.peers, rig.settle(rig.host("stale", "idle"), RENEWED)]
+    rotate_password(rig)
+    victim.pause()
+    began = time.monotonic()
+    until(lambda: any("cannot open a second connection" in host.output() for host in stale), "a failed test connection")
+    rig.event()
+    rig.began = began
+    rig.host("fresh", "idle")
+    rig.expect_rerun("silent")
+
+
+# Sessions that outlast their worker
+
+def lost_in_a_statement(rig, habit, event, end):
+    victim = rig.open().cast(habit)
+    blocked = until(lambda: rig.value("SELECT pid FROM pg_stat_activity WHERE usename = %s AND state = 'active' AND wait_event = %s",
+                                      rig.name, event), "the statement")
+    end(victim)
+    rig.event()
+    rig.expect_rerun("silent")
+    rig.check(until(lambda: any(f"terminated session {blocked} " in peer.output() for peer in rig.peers), "the witness's log"),
+              "the witness logs the session that it has terminated")
+    rig.check(blocked in rig.value("SELECT evidence -> 'sessions' FROM ql3.history WHERE result = 'concluded' AND evidence ? 'sessions'"),
+              "the job's history names it")
+
+
+@row()
+def host_lost_in_copy(rig):
+    lost_in_a_statement(rig, "copies", "ClientRead", lambda victim: victim.pause())
+
+
+@row()
+def host_lost_in_lock_wait(rig):
+    lost_in_a_statement(rig, "waits", "transactionid", lambda victim: victim.pause())
+
+
+@row()
+def container_killed_in_long_query(rig):
+    lost_in_a_statement(rig, "queries", "PgSleep", lambda victim: victim.vanish())
+
+
+def presumed_without_a_requeue(rig, victim):
+    holder = rig.value("SELECT pid FROM pg_stat_activity WHERE usename = %s AND state = 'idle in transaction'", rig.name)
+    victim.pause()
+    rig.event()
+    until(lambda: victim.column("presumed_at < now() - interval '6 s'"), "the presumption, and further turns")
+    victim.resume()
+    rig.expect_unharmed()
+    rig.check(holder in victim.sessions(), "its transaction is still open")
+
+
+@row()
+def pause_with_lock_and_no_supervisor(rig):
+    victim = rig.open().cast("locks")
+    rig.supervisor.end()
+    presumed_without_a_requeue(rig, victim)
+
+
+@row()
+def pause_with_lock_and_recovery_paused(rig):
+    victim = rig.open().cast("locks")
+    rig.ql3("pause", "jobs", "--reason", "a test")
+    presumed_without_a_requeue(rig, victim)
+
+
+# Live wrappers that cannot get in
+
+@row(14)
+def reset_under_a_long_time(rig, seconds):
+    victim = rig.open().cast(options=("--presume-dead", "10m"))
+    victim.route.refuse()
+    victim.lose_sessions()
+    rig.event()
+    time.sleep(seconds)
+    victim.route.restore()
+    rig.expect_unharmed()
+
+
+@row()
+def container_killed_under_a_long_time(rig):
+    rig.open().cast(options=("--presume-dead", "150s")).vanish()
+    rig.event()
+    rig.expect_rerun("closed")
+    rig.check(time.monotonic() > rig.began + 15 and "closed for 15 s" in rig.supervisor.output(), "after a tenth of the time")
+
+
+def lock_out(rig, victim, take_slot):
+    """The victim's wrapper loses its session, and another client gets the slot first."""
+    wrapper = victim.tree()[:2]
+    send(wrapper, signal.SIGSTOP)
+    victim.lose_sessions(of_worker=False)
+    taken = until(take_slot, "the free slot", passing=psycopg2.OperationalError)
+    send(wrapper, signal.SIGCONT)
+    return taken
+
+
+@row(45)
+def session_pool_full(rig, seconds):
+    pooler = rig.open().pooler(sessions=10)
+    console = Session(dsn_of(pooler, database="pgbouncer"))
+    console.rows("SET pool_mode = 'session'")
+    victim = rig.cast("sleeps", route=pooler, peer_route=pooler)
+    rig.event()
+    rig.settle(rig.peers[0], RENEWED)
+
+    def take_slot():
+        session = Session(rig.dsn(pooler))
+        session.rows("SELECT")
+        return session
+
+    used = rig.value("SELECT count(*) FROM pg_stat_activity WHERE usename = %s AND application_name LIKE '%% - unix%%'", rig.name)
+    holders = [take_slot() for _ in range(10 - used)]
+    holders.append(lock_out(rig, victim, take_slot))
+    time.sleep(seconds)
+    rig.check(victim.column("renewed_at < now() - interval '30 s'"), "the wrapper has been locked out")
+    rig.check("may be locked out" in rig.ql3("explain", "jobs", "1"), "ql3 explain says why the job waits")
+    for holder in holders:
+        holder.connection.close()
+    rig.expect_unharmed()
+
+
+def begin_login(rig):
+    """A login that never sends its password. Like the reserve of Amazon RDS, it takes a slot and is not in pg_stat_activity."""
+    link = socket.socket(socket.AF_UNIX)
+    link.connect(str(Path(rig.server.host, f".s.PGSQL.{rig.server.port}")))
+    body = struct.pack("!I", 3 << 16) + f"user\0reserve\0database\0{rig.name}\0\0".encode()
+    link.sendall(struct.pack("!I", len(body) + 4) + body)
+    link.recv(4096)
+    return link
+
+
+def fill_server(rig):
+    """Locks the victim's wrapper out. Returns the sessions that hold the slots."""
+    rig.open(new_server(max_connections=30, authentication_timeout=600))
+    rig.value("CREATE USER reserve PASSWORD 'unknown' IN ROLE has_password")
+    victim = rig.cast("sleeps")
+    rig.event()
+    rig.settle(rig.peers[0], RENEWED)
+    for _ in range(4):
+        rig.cleanup.callback(begin_login(rig).close)
+    holders = []
+    with contextlib.suppress(psycopg2.OperationalError):
+        while True:
+            holders.append(Session(rig.dsn(rig.own_route)))
+    return [*holders, lock_out(rig, victim, lambda: Session(rig.dsn(rig.own_route)))]
+
+
+@row(45)
+def reserved_slots(rig, seconds):
+    holders = fill_server(rig)
+    time.sleep(seconds)
+    rig.check(rig.victim.column("renewed_at < now() - interval '30 s'"), "the wrapper has been locked out")
+    for holder in holders:
+        holder.connection.close()
+    rig.expect_unharmed()
+
+
+@row(45)
+def slot_free_before_the_retry(rig, seconds):
+    holders = fill_server(rig)
+    time.sleep(seconds)
+    rig.victim.route.refuse()  # as if it were waiting to retry
+    # The supervisor may have taken further slots as a superuser.
+    for look in itertools.count():
+        if rig.value("SELECT last_entry IS NOT NULL FROM ql3_queue_jobs.ql3_jobs_witness_turns"):
+            break
+        if look % 50 == 0:
+            holders.pop().connection.close()
+        time.sleep(0.1)
+    time.sleep(2.5)
+    rig.check(rig.victim.column("presumed_at IS NULL"), "one test connection proves nothing")
+    for holder in holders:
+        holder.connection.close()
+    rig.victim.route.restore()
+    rig.expect_unharmed()
+
+
+# Release 1.3.0
+
+@row()
+def old_witness(rig):
+    rig.open().peer_program = build_cli("7798164")
+    rig.cast("locks").pause()
+    rig.event()
+    rig.expect_rerun("silent")
+
+
+@row()
+def old_wrapper_is_presumed(rig):
+    rig.open().cast(program=build_cli("7798164")).vanish()
+    rig.event()
+    rig.expect_rerun("closed")
+
+
+@row()
+def old_witness_at_connection_limit(rig):
+    rig.peer_program = build_cli("7798164")
+    ROWS["connection_limit_45s"](rig)
+
+
+@row()
+def preset_of_the_last_release(rig):
+    rig.open(attacher=build_cli("7798164")).cast().vanish()
+    rig.event()
+    rig.expect_rerun("closed")
