@@ -64,6 +64,15 @@ unused := CASE WHEN @reparse@
             ON CONFLICT (id) DO UPDATE SET seen_at = excluded.seen_at;
       END IF
 
+-- Define: takes_job
+NEW.locked_by IS NOT NULL AND NEW.locked_by IS DISTINCT FROM OLD.locked_by
+
+-- Adding a job with the same key, and the reset of old locks.
+-- Define: is_upkeep
+operation = 'UPDATE' AND (to_jsonb(NEW) -> 'revision' <> to_jsonb(OLD) -> 'revision'
+                                   OR to_jsonb(NEW) -> 'key' <> to_jsonb(OLD) -> 'key'
+                                   OR OLD.locked_at < now() - interval '4 hours')
+
 -- Define: finished
 a.seen_at < now() - interval '1 day'
 AND NOT EXISTS (SELECT FROM @table@ WHERE locked_at IS NOT NULL AND locked_by = a.id)

@@ -62,6 +62,11 @@ a.attempts = j.attempts AND (j.worker_id IS NULL OR j.worker_id = a.worker_id)
 -- Define: listed_at
 coalesce(a.taken_at, @attached_at@)
 
+-- Deleting old jobs, and the foreign key's action when a worker unregisters or is pruned.
+-- Define: is_upkeep
+CASE WHEN operation = 'DELETE' THEN OLD.status NOT IN ('todo', 'doing')
+              ELSE NEW.status = OLD.status AND NEW.worker_id IS NULL AND OLD.worker_id IS NOT NULL END
+
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS j WHERE j.id = a.job_id AND j.status = 'doing')
 

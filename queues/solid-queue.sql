@@ -57,6 +57,24 @@ a.claim_id = c.id AND (a.claimed_at = date_part('epoch', c.created_at)) IS TRUE
 -- Define: listed_at
 coalesce(a.listed_at, @attached_at@)
 
+-- Solid Queue 1.5 checks its claim before it ends a job. Release 1.0 writes these tables regardless.
+-- Define: more_fence_triggers
+    CREATE TRIGGER ql3_fence AFTER UPDATE OR DELETE ON @schema@.solid_queue_jobs @fence_trigger@;
+    CREATE TRIGGER ql3_fence AFTER INSERT ON @schema@.solid_queue_failed_executions @fence_trigger@;
+
+-- Define: written_job
+coalesce(to_jsonb(NEW) ->> 'job_id', to_jsonb(OLD) ->> 'job_id', to_jsonb(OLD) ->> 'id')
+
+-- Define: takes_job
+to_jsonb(NEW) ? 'process_id'
+
+-- Clearing finished jobs, and a supervisor that fails the claims of another process.
+-- Define: is_upkeep
+operation = 'DELETE' AND to_jsonb(OLD) ->> 'finished_at' IS NOT NULL
+         OR EXISTS (SELECT FROM @schema@.solid_queue_failed_executions
+                     WHERE job_id = ql3_key::bigint AND error LIKE '%SolidQueue::Processes::Process%'
+                       AND error NOT LIKE '%worker died: %')
+
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)
 
@@ -121,13 +139,16 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
   IF NOT FOUND THEN
     RETURN false;
   END IF;
+  -- Release 1.0 writes the job before its claim, so waiting here could deadlock with a live worker.
+  SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
+    FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint FOR UPDATE NOWAIT;
 
 -- After its first death a job is ready again and keeps its concurrency slot, as when a worker shuts
 -- down. The delay is 10 seconds after the second death, and doubles up to an hour.
 -- Define: change_job
   DELETE FROM @table@ WHERE id = judged_run::bigint;
-  SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
-    FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint;
+  -- A late write whose snapshot lacks the fence then fails to serialize.
+  UPDATE @schema@.solid_queue_jobs SET priority = priority WHERE id = job.id AND @has_fence@;
   fate := CASE WHEN death.failed THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;

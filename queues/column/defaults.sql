@@ -69,3 +69,6 @@ NULL
 NULL
 
 -- Define: create_records
+
+-- Only a trigger can refuse a write.
+-- Define: fence_holders

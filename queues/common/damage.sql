@@ -28,9 +28,9 @@ BEGIN
                 (SELECT relowner FROM pg_class
                   WHERE relname = wanted AND relnamespace = home
                     AND has_table_privilege(relowner, oid, 'SELECT')
-                    AND has_table_privilege(relowner, oid, 'INSERT')
                     AND has_table_privilege(relowner, oid, 'UPDATE')
-                    AND has_table_privilege(relowner, oid, 'DELETE')))
+                    AND (relkind = 'S' OR has_table_privilege(relowner, oid, 'INSERT')
+                                          AND has_table_privilege(relowner, oid, 'DELETE'))))
         LIMIT 1),
       @trigger_damage@,
       @other_damage@);

@@ -15,6 +15,7 @@ DECLARE
   stop text;                          -- see stop_effect_on
   death @home@.@prefix@_deaths;
   fate text;                          -- requeued, delayed, failed or cancelled
+  unused text;                        -- an assignment is far cheaper than PERFORM
 @job_variables@
 BEGIN
   -- 1. A presumption may have been revoked since the verdict.
@@ -36,7 +37,8 @@ BEGIN
   END IF;
   death := @home@.@prefix@_count_death(job_key, is_last_attempt, stop, is_new_job);
 
-  -- 4. Requeue or fail the job.
+  -- 4. Keep a worker that may be alive from changing the job later, and requeue or fail the job.
+@fence_holders@
 @change_job@
 
   -- 5. A wrapper that was presumed dead must now kill its worker.

@@ -10,8 +10,16 @@ UPDATE
 -- Define: triggers
 DROP TRIGGER IF EXISTS ql3_taken ON @table@;
 DROP TRIGGER IF EXISTS ql3_truncated ON @table@;
+DROP TRIGGER IF EXISTS ql3_fence ON @table@;
 CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
   FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();
+DO $fence$
+BEGIN
+  IF @has_fence@ THEN
+    CREATE TRIGGER ql3_fence AFTER DELETE ON @table@ @fence_trigger@;
+@more_fence_triggers@
+  END IF;
+END $fence$;
 @start_recording@
 
 -- Define: start_recording
@@ -102,7 +110,60 @@ true
   END IF;
 
 -- Define: trigger_damage
-(SELECT format('trigger ql3_truncated on %s is missing or disabled', jobs.oid::regclass)
-        WHERE NOT EXISTS (SELECT FROM pg_trigger
-                           WHERE tgrelid = jobs.oid AND tgname = 'ql3_truncated'
-                             AND tgenabled IN ('O', 'A')))
+(SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
+         FROM unnest(ARRAY['ql3_truncated', CASE WHEN @has_fence@ THEN 'ql3_fence' END]::name[]) AS wanted
+        WHERE wanted IS NOT NULL
+          AND NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
+        LIMIT 1)
+
+-- The remaining definitions are those of fence.sql. A worker whose end was recorded needs no fence.
+-- Define: fence_holders
+  -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
+  unused := set_config('ql3_transition.is_running', 'on', true);
+  IF @has_fence@ AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
+    PERFORM @home@.@prefix@_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+  END IF;
+
+-- Whether the fence f still applies. The limit bounds the harm to a new job that reuses the key.
+-- Define: fence_stands
+(f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+
+-- The arguments of concat that name the epoch. The sequence's OID keeps a session from relying on what
+-- it cached before a detach.
+-- Define: fence_epoch
+'@home@.@prefix@_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('@home@.@prefix@_fence_epoch'::pg_catalog.regclass)
+
+-- Supavisor puts its own name before the tag.
+-- Define: has_tag
+pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%'
+
+-- A healthy worker evaluates only the condition, which reads no table. The setting holds the epoch at
+-- which there was no fence, or that and the name of a client that had none.
+-- Define: check_fence
+IF @has_fence@ AND @has_tag@ AND NOT pg_catalog.starts_with(
+         pg_catalog.concat(@fence_epoch@,
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('@cache@_unfenced', true), '/')) THEN
+      PERFORM @home@.@prefix@_check_fence(
+        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+    END IF
+
+-- Define: fence_trigger
+FOR EACH ROW WHEN (@has_tag@) EXECUTE FUNCTION @home@.@prefix@_fence()
+
+-- For a queue whose workers end a job in another table.
+-- Define: more_fence_triggers
+
+-- The key of the written job, as the transition's job_key, and whether the write takes that job.
+-- Define: written_job
+OLD.id::text
+
+-- Define: takes_job
+@taken@
+
+-- Whether the write is part of the queue's own upkeep, which any worker may run for all jobs. Refusing
+-- it for one job would stop it for the others.
+-- Define: is_upkeep
+false

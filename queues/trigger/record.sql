@@ -32,23 +32,32 @@ BEGIN
                 WHERE name IS NOT NULL;
 END $$;
 
+-- Returns the session's application_name. In session mode, Supavisor sets a name with the tag for each
+-- client, and reuses a connection only after DISCARD ALL, so that no other client can inherit it. This
+-- gives such a session the form of name by which ql3 recognizes a pooler's reliable tag.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_restore_tag() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  own_name constant text := current_setting('application_name');
+BEGIN
+  IF own_name !~ '^Supavisor - ql3:[0-9a-f]{16}($| - )' THEN
+    RETURN own_name;
+  END IF;
+  -- Resetting the name returns its startup value.
+  IF set_config('application_name', NULL, true) = 'Supavisor' THEN
+    RETURN set_config('application_name', substr(own_name, 13, 20) || ' - Supavisor', false);
+  END IF;
+  RETURN set_config('application_name', own_name, true);
+END $$;
+
 -- This connection's {application_name, incarnation, host, pid}. The result is cached for the
 -- session, unless the name is a tag that has no incarnation.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_worker() RETURNS text[]
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  worker text[] := ARRAY[current_setting('application_name'), NULL] || @host_and_pid@;
+  worker text[] := '{NULL, NULL}'::text[] || @host_and_pid@;
 BEGIN
-  -- In session mode, Supavisor sets this name for each client, and reuses a connection only after
-  -- DISCARD ALL, so that no other client can inherit it. The session gets the form of name by which
-  -- ql3 recognizes a pooler's reliable tag. Resetting the name returns its startup value.
-  IF worker[1] ~ '^Supavisor - ql3:[0-9a-f]{16}($| - )' THEN
-    IF set_config('application_name', NULL, true) = 'Supavisor' THEN
-      worker[1] := set_config('application_name', substr(worker[1], 13, 20) || ' - Supavisor', false);
-    ELSE
-      PERFORM set_config('application_name', worker[1], true);
-    END IF;
-  END IF;
+  worker[1] := @home@.@prefix@_restore_tag();
   IF worker[1] LIKE 'ql3:%' THEN
     worker[2] := @home@.@prefix@_incarnation();
   END IF;
@@ -57,6 +66,8 @@ BEGIN
 END $$;
 
 -- Include: takers
+
+-- Include: fence
 
 -- False if something was added to the records table that could reject one row and not another.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_records_are_plain() RETURNS boolean
@@ -90,6 +101,7 @@ DECLARE
 @variables@
 BEGIN
   BEGIN
+    @check_fence@;
 @shortcut@
     IF (@taken@
         AND @reparse@) IS NOT TRUE THEN
@@ -126,7 +138,9 @@ BEGIN
       unused := pg_catalog.set_config('@cache@_progress', progress, true);
       RETURN NULL;
     END IF;
-  EXCEPTION WHEN OTHERS OR assert_failure THEN
+  EXCEPTION WHEN SQLSTATE 'QL002' THEN
+    RAISE;
+  WHEN OTHERS OR assert_failure THEN
     IF (pg_catalog.current_setting('@cache@_progress', true) OPERATOR(pg_catalog.=) 'failed')
        IS NOT TRUE THEN
       RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
@@ -145,6 +159,7 @@ SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
   DELETE FROM @home@.@prefix@_deaths;
   DELETE FROM @home@.@records@;
+  DELETE FROM @home@.@prefix@_fences WHERE cause <> 'presumption';
   RETURN NULL;
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;

@@ -71,6 +71,21 @@ true
       END IF;
     END IF;
 
+-- Define: written_job
+CASE WHEN operation = 'INSERT' THEN @id:NEW@ ELSE @id:OLD@ END::text
+
+-- Laravel takes over a job whose reservation has expired, so a running job can be taken too.
+-- Define: takes_job
+@running:NEW@ AND CASE WHEN operation = 'INSERT' THEN @inserter_runs@
+                   ELSE @running:OLD@ IS NOT TRUE
+                        OR @home@.@prefix@_changed_columns(OLD, NEW) && @lock_columns@::text[] END
+
+-- Enqueuing a new job with the same key, and deleting a row that is neither running nor as the requeue
+-- left it, as a cleanup of finished jobs does.
+-- Define: is_upkeep
+operation = 'INSERT'
+         OR operation = 'DELETE' AND @running:OLD@ IS NOT TRUE AND old_xmin <> fence.xmin
+
 -- Define: insert_record
 INSERT INTO @home@.@records@ AS a
                (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,

@@ -46,6 +46,12 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "--trigger", [&into] { into.form = Form::trigger; },
          "undo an earlier --no-trigger or --worker")
       ->excludes(no_trigger);
+  CLI::Option* const no_fence = app.add_flag_callback(
+      "--no-fence", [&into] { into.has_fence = false; },
+      "let a worker change a job that ql3 has taken from it");
+  app.add_flag_callback(
+         "--fence", [&into] { into.has_fence = true; }, "undo an earlier --no-fence")
+      ->excludes(no_fence);
 
   TableRequest& table = into.table;
   CLI::Option* const name =

@@ -39,6 +39,7 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   }
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
+  if (request.has_fence) settings.has_fence = *request.has_fence;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
   // A subscriber needs the tables and columns of the new revision first.
   if (queue.installed_revision < queue.preset.revision) settings.allow_published = false;
@@ -152,7 +153,8 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
                           const AttachRequest& request, const Consent& consent) {
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
-      !request.objects.empty() || request.allow_published || request.max_runtime || request.form) {
+      !request.objects.empty() || request.allow_published || request.max_runtime ||
+      request.has_fence.has_value() || request.form) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -210,6 +212,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
       merged_options(settings.table->options, request.table) != settings.table->options) {
     return true;
   }
+  if (request.has_fence.value_or(settings.has_fence) != settings.has_fence) return true;
   if (request.form && request.form != installed.preset.form) return true;
   return (request.max_deaths && request.max_deaths != settings.max_deaths) ||
          request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;

@@ -42,6 +42,7 @@ struct AttachRequest {
   std::optional<Milliseconds> max_runtime;  // 0: off
   std::string on_death;
   std::optional<bool> trust_pooler;
+  std::optional<bool> has_fence;
   std::optional<Form> form;  // --trigger or --no-trigger
   std::string objects;       // own-schema or queue-schema
   bool allow_published = false;

@@ -22,9 +22,11 @@ void InstallSummary::add_queue(const Queue& queue, const std::string& notes) {
     entry.details.push_back(
         fmt::format("{} the index {}, without blocking writes", verb, preset.index_name));
   }
-  entry.details.push_back(preset.form == Form::trigger
-                              ? fmt::format("{} triggers that record the worker of each job", verb)
-                              : "reads the worker of each job from its row, without a trigger");
+  entry.details.push_back(
+      preset.form == Form::trigger
+          ? fmt::format("{} triggers that record the worker of each job{}", verb,
+                        queue.settings.has_fence ? ", and refuse its writes after a requeue" : "")
+          : "reads the worker of each job from its row, without a trigger");
   entry.details.push_back(fmt::format("{} {} small tables, views and functions in the schema {}",
                                       verb, preset.objects.size(), queue.home()));
   if (!preset.view.empty()) {

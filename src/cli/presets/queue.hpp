@@ -18,6 +18,7 @@ struct Settings {
   std::optional<int> max_deaths;
   bool fail_on_death = false;
   bool trust_pooler = false;
+  bool has_fence = true;   // against late workers; only the trigger form has one
   bool own_schema = true;  // false: the objects are in the queue's schema
   bool allow_published = false;
   Milliseconds max_runtime{0};    // 0: off

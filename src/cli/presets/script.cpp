@@ -183,6 +183,7 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"columns", fmt::format("{}", fmt::join(preset.columns, ", "))},
       {"max_deaths", max_deaths},
       {"trust_pooler", settings.trust_pooler ? "true" : "false"},
+      {"has_fence", settings.has_fence ? "true" : "false"},
       {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {
     values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));

@@ -26,6 +26,7 @@ public class Worker {
         starts.write(System.getenv("WORKER") + "\n");
       }
       while (!Files.exists(Path.of(name + ".finish"))) Thread.sleep(100);
+      if (Files.exists(Path.of(name + ".fail"))) throw new IOException("the job failed");
     } catch (IOException | InterruptedException error) {
       throw new IllegalStateException(error);
     }

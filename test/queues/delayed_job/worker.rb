@@ -9,6 +9,7 @@ Hold = Struct.new(:name) do
   def perform
     File.write(name, "#{ENV.fetch('WORKER')}\n", mode: "a")
     sleep 0.1 until File.exist?("#{name}.finish")
+    raise "the job failed" if File.exist?("#{name}.fail")
   end
 end
 

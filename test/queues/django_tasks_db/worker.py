@@ -25,6 +25,8 @@ def hold(name):
         print(os.environ["WORKER"], file=starts)
     while not Path(f"{name}.finish").exists():
         time.sleep(0.1)
+    if Path(f"{name}.fail").exists():
+        raise RuntimeError("the job failed")
 
 
 if sys.argv[1] == "install":

@@ -19,6 +19,9 @@ class Hold implements ShouldQueue
         while (!file_exists("$this->name.finish")) {
             usleep(100000);
         }
+        if (file_exists("$this->name.fail")) {
+            throw new RuntimeException('the job failed');
+        }
     }
 
     public function failed(Throwable $error): void

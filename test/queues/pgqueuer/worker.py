@@ -39,6 +39,8 @@ async def main(command, *jobs):
         while not Path(f"{name}.finish").exists():
             await asyncio.sleep(0.1)
         held.remove(job.id)
+        if Path(f"{name}.fail").exists():
+            raise RuntimeError("the job failed")
 
     # Neither polling nor pgqueuer's own recovery may start a job during the test.
     hour = timedelta(hours=1)

@@ -133,6 +133,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
   if (!stored.at("max_deaths").is_null()) settings.max_deaths = stored["max_deaths"].get<int>();
   settings.fail_on_death = stored.at("on_death") == "fail";
   stored.at("trust_pooler").get_to(settings.trust_pooler);
+  settings.has_fence = !stored.value("no_fence", false);
   settings.own_schema = stored.value("own_schema", false);
   settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));

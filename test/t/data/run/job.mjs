@@ -9,5 +9,6 @@ export async function work({ job }) {
     if (existsSync(`${job}.block`)) Atomics.wait(idle, 0, 0, 100);
     else await sleep(100);
   }
+  if (existsSync(`${job}.fail`)) throw new Error("the job failed");
   appendFileSync(`${job}.done`, `${process.env.WORKER}\n`);
 }

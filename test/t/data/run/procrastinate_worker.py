@@ -23,6 +23,8 @@ async def work(job):
             time.sleep(0.1)
         else:
             await asyncio.sleep(0.1)
+    if os.path.exists(f"{job}.fail"):
+        raise RuntimeError("the job failed")
     sign(f"{job}.done")
 
 

@@ -29,6 +29,9 @@ func sign(path string) {
 func work(_ context.Context, j *river.Job[job]) error {
 	for {
 		if _, err := os.Stat(j.Args.Job + ".finish"); err == nil {
+			if _, err := os.Stat(j.Args.Job + ".fail"); err == nil {
+				return os.ErrInvalid
+			}
 			sign(j.Args.Job + ".done")
 			return nil
 		}
