@@ -8,6 +8,7 @@
 -- Columns: scheduled_tasks task_name task_instance task_data execution_time picked picked_by
 -- Columns: scheduled_tasks last_success last_failure consecutive_failures:integer last_heartbeat
 -- Columns: scheduled_tasks version:integer
+-- Queue: task_name
 -- Running: picked
 -- Requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = now(),
 -- Requeue: last_failure = now(), consecutive_failures = coalesce(consecutive_failures, 0) + 1,

@@ -8,6 +8,7 @@
 -- Table: delayed_jobs
 -- Columns: delayed_jobs id:integer attempts:integer handler last_error run_at locked_at failed_at
 -- Columns: delayed_jobs locked_by
+-- Queue: queue
 -- Running: locked_at IS NOT NULL AND failed_at IS NULL
 -- Requeue: locked_at = NULL, locked_by = NULL
 -- Fail: locked_at = NULL, locked_by = NULL, failed_at = timezone('UTC', now()),

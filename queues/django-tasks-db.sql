@@ -7,6 +7,7 @@
 -- Table: django_tasks_database_dbtaskresult
 -- Columns: django_tasks_database_dbtaskresult id status started_at finished_at task_path
 -- Columns: django_tasks_database_dbtaskresult exception_class_path traceback
+-- Queue: queue_name
 -- Running: status = 'RUNNING'
 -- Requeue: status = 'READY', started_at = NULL
 -- Fail: status = 'FAILED', finished_at = now(), exception_class_path = 'builtins.RuntimeError',

@@ -31,9 +31,16 @@ WHEN (current_setting('application_name') LIKE 'ql3:%' OR @note_is_due@)
 -- Define: taker_name
 NEW.locked_by::pg_catalog.text
 
+-- Define: queue:job
+job.task_id::text
+
+-- Define: first_take
+PERFORM @home@.@prefix@_note_queue(NEW) WHERE @reparse@;
+      @note_taker@
+
 -- Define: prepare
     IF @note_is_due@ THEN
-      @note_taker@
+      @first_take@
     END IF;
     IF (worker[1] OPERATOR(pg_catalog.~~) 'ql3:%') IS NOT TRUE THEN
       RETURN NULL;
@@ -235,6 +242,8 @@ BEGIN
     CREATE VIEW @schema@.ql3_workers AS SELECT * FROM @home@.ql3_workers;
   END IF;
 END $$;
+
+-- Include: queue-takes
 
 -- Include: record
 

@@ -8,6 +8,7 @@
 -- Table: jobs
 -- Columns: jobs id:integer queue payload attempts:integer reserved_at:integer
 -- Columns: jobs available_at:integer created_at:integer
+-- Queue: queue
 -- Running: reserved_at IS NOT NULL
 -- Requeue: reserved_at = NULL
 -- Type: payload::json ->> 'displayName'

@@ -7,6 +7,7 @@
 -- Schema: public
 -- Table: pgqueuer
 -- Columns: pgqueuer id:integer queue_manager_id updated heartbeat status entrypoint attempts:integer
+-- Queue: entrypoint
 -- Running: status = 'picked'
 -- Requeue: status = 'queued', queue_manager_id = NULL, updated = now()
 -- Fail: status = 'failed', queue_manager_id = NULL, updated = now()

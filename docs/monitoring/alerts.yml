@@ -77,3 +77,8 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/3-operate/alerts.md#ql3jobsstuck"}
+      - alert: Ql3CheckFails
+        expr: max by (kind, check) (ql3_findings{level="fail"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "a check of ql3 doctor fails", runbook: "docs/3-operate/alerts.md#ql3checkfails"}

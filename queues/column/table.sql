@@ -214,6 +214,9 @@ PERFORM FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE
 
 -- Define: recall_dead_worker
 
+-- Define: has_live_holder
+false
+
 -- Define: locked_job
 @wanted_job@
 

@@ -112,6 +112,13 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
                                             OR worker_state = evidence ->> 'ended') IS NOT TRUE THEN
       RETURN false;
     END IF;
+    -- After a web process has edited a live job, the source names no worker that a probe could check.
+    IF evidence ->> 'forced' = 'false' AND worker_state IS NULL THEN
+      IF @has_live_holder@ THEN
+        RAISE object_not_in_prerequisite_state USING
+          MESSAGE = 'a live worker holds this job, so a requeue needs --force';
+      END IF;
+    END IF;
   END IF;
 
   is_new_job := ql3_deaths = 0;

@@ -1,12 +1,28 @@
 -- The jobs of a named queue run one at a time.
 -- Section: waiting
-SELECT ''::text, count(*), min(run_at) FROM @table@
+SELECT (SELECT identifier::text FROM @schema@._private_tasks WHERE id = task_id), count(*), min(run_at)
+  FROM @table@
  WHERE is_available AND run_at <= now()
    AND (job_queue_id IS NULL
         OR job_queue_id NOT IN (SELECT id FROM @schema@._private_job_queues WHERE NOT is_available))
+ GROUP BY task_id
 
--- Section: taken
+-- Define: any_take
 @noted_take@ OR EXISTS (SELECT FROM @table@ WHERE locked_at > @since@)
+
+-- A task is served if a job of it is running, or was noted. A session notes a task every 30 s.
+-- Section: taken
+(@any_take@) AND EXISTS (
+  SELECT FROM @schema@._private_tasks AS task
+   WHERE identifier @of_queue@
+     AND (EXISTS (SELECT FROM @table@ WHERE locked_at IS NOT NULL AND task_id = task.id)
+          OR EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS taken_at) AS none,
+                                 LATERAL (SELECT FROM @optional_queue_takes@ AS t
+                                           WHERE name = task.id::text
+                                             AND taken_at > @since@ - interval '35 s') AS noted)))
+
+-- Section: unnamed_take
+(@any_take@) AND NOT EXISTS (SELECT FROM @optional_queue_takes@ AS t)
 
 -- Other tasks may be running while no worker has this one. A job behind a backlog is left out.
 -- Section: stranded
@@ -28,3 +44,12 @@ SELECT id::text, false, locked_by::text, locked_at, NULL::timestamptz FROM @tabl
 -- Section: unfinished
 SELECT id::text FROM @table@
  WHERE id = ANY (@ids@::bigint[]) AND (locked_at IS NOT NULL OR attempts < max_attempts)
+
+-- The library unlocks a job without an error, and moves its run_at to that moment. Every other way
+-- to a second attempt leaves an error.
+-- Section: timeouts
+SELECT id::text, locked_at, interval '4 hours', CASE WHEN attempts > 1 AND last_error IS NULL THEN run_at END
+  FROM @table@ WHERE locked_at IS NOT NULL
+
+-- Section: timeout_fix
+split the job, because graphile-worker's limit of 4 hours is fixed

@@ -27,3 +27,15 @@ CASE WHEN NOT EXISTS (SELECT FROM @optional:oban_producers@ AS p)
 -- Section: unfinished
 SELECT id::text FROM @table@
  WHERE id = ANY (@ids@::bigint[]) AND state NOT IN ('completed', 'discarded', 'cancelled')
+
+-- Lifeline, whose limit is in the configuration, leaves no error and keeps scheduled_at. A snooze
+-- leaves no error either, but moves scheduled_at to the next attempt.
+-- Section: timeouts
+SELECT id::text, attempted_at AT TIME ZONE 'UTC', NULL::interval, attempted_at AT TIME ZONE 'UTC'
+  FROM @table@
+ WHERE state = 'executing' AND attempt > 1 AND NOT coalesce(meta ? 'snoozed', false)
+   AND attempted_at > scheduled_at + interval '5 minutes'
+   AND (to_jsonb(errors) -> -1 ->> 'attempt') IS DISTINCT FROM (attempt - 1)::text
+
+-- Section: timeout_fix
+raise Lifeline's rescue_after above your longest job

@@ -36,3 +36,15 @@ LATERAL (SELECT id::text, false, NULL::text, started_on, heartbeat_on FROM @tabl
 SELECT id::text FROM @table@
  WHERE name = ANY (ARRAY(SELECT name FROM @schema@.queue)) AND id = ANY (@ids@::uuid[])
    AND state <= 'active'
+
+-- A handler keeps running after its timeout. The retry keeps the failure as its output.
+-- Section: timeouts
+SELECT r.* FROM (SELECT NULL::integer AS expire_seconds, NULL::interval AS expire_in) AS in_other_releases,
+LATERAL (SELECT id::text, started_on, coalesce(expire_seconds * interval '1 second', expire_in),
+                CASE WHEN retry_count > 0 AND coalesce(output #>> '{value, message}', output ->> 'message')
+                          ~ '^(job (timed out|heartbeat timeout|failed by timeout)|handler execution exceeded)'
+                     THEN least(start_after, started_on) END
+           FROM @table@ WHERE state = 'active' AND num_nonnulls(started_on) > 0) AS r
+
+-- Section: timeout_fix
+raise expireInSeconds and heartbeatSeconds above your longest job

@@ -17,3 +17,13 @@ OR EXISTS (SELECT FROM @table@
 
 -- Section: unfinished
 SELECT id::text FROM @table@ WHERE id = ANY (@ids@::bigint[]) AND finalized_at IS NULL
+
+-- The rescuer's limit is in the client's configuration.
+-- Section: timeouts
+SELECT id::text, attempted_at, NULL::interval, (errors[cardinality(errors)] ->> 'at')::timestamptz
+  FROM @table@
+ WHERE state = 'running' AND errors[cardinality(errors)] ->> 'error' LIKE 'Stuck job rescued by%'
+   AND errors[cardinality(errors)] ->> 'attempt' = (attempt - 1)::text
+
+-- Section: timeout_fix
+raise RescueStuckJobsAfter above your longest job

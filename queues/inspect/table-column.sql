@@ -12,7 +12,7 @@ CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype
 -- Define: deletes_finished
 false
 
--- Section: taken
+-- Define: any_take
 @noted_take@
 OR (SELECT greatest(@home@.@prefix@_latest_take(),
                     CASE WHEN @deletes_finished@ THEN @home@.@prefix@_latest_deletion() END)
@@ -41,3 +41,5 @@ SELECT id::text FROM @home@.@prefix@_job_rows(true) WHERE id = ANY (@ids@::@id_t
  UNION
 SELECT id::text FROM @home@.@records@
  WHERE id = ANY (@ids@::@id_type@[]) AND row_xmin = @home@.@prefix@_row_xmin(id::text, keys)
+
+-- Section: live_holder

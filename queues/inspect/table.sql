@@ -15,12 +15,26 @@ CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype
 NULL::text, NULL::timestamptz, NULL::timestamptz
 
 -- Section: waiting
-SELECT ''::text, count(*), min(@due_at@) FROM @table@ WHERE @is_waiting@ AND @due_at@ <= now()
+SELECT name, count(*), min(due)
+  FROM (SELECT @queue:@, @due_at@ FROM @table@ WHERE @is_waiting@ AND @due_at@ <= now()) AS j (name, due)
+ GROUP BY name
 
--- Section: taken
+-- Define: any_take
 @noted_take@
 OR (SELECT EXISTS (SELECT FROM @optional_records@ AS a WHERE taken_at > @since@)
       FROM (SELECT NULL::timestamptz AS taken_at) AS none)
+
+-- A queue is served if a job of it is running, or was noted. A session notes a queue every 30 s.
+-- Section: taken
+(@any_take@) AND (NOT @has_queue@ OR EXISTS (
+  SELECT FROM (SELECT DISTINCT @queue:@ FROM @table@ WHERE @running:@ OFFSET 0) AS running (name)
+   WHERE name @of_queue@) OR EXISTS (
+  SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS taken_at) AS none,
+              LATERAL (SELECT FROM @optional_queue_takes@ AS t
+                        WHERE name @of_queue@ AND taken_at > @since@ - interval '35 s') AS noted))
+
+-- Section: unnamed_take
+(@any_take@) AND NOT EXISTS (SELECT FROM @optional_queue_takes@ AS t)
 
 -- A record without holders is that of a requeued job. The same xmin shows that nothing has written
 -- the job since, as a cancellation would. A job that waits properly is left to the other check.
@@ -40,3 +54,9 @@ SELECT a.id::text, a.taken_at <= @home@.@prefix@_attached_at() OR a.cause = 'uns
 SELECT a.id::text FROM @home@.@records@ AS a
  WHERE a.id = ANY (@ids@::@id_type@[])
    AND (SELECT @running:j@ OR a.holders IS NULL AND j.xmin = a.xmin FROM @table@ AS j WHERE @matches:j@)
+
+-- The source names no holder once a process outside ql3 run has written the row.
+-- Section: live_holder
+EXISTS (SELECT FROM @home@.@records@ AS a, @home@.@prefix@_incarnation_states AS i
+         WHERE a.id = job.id::@id_type@ AND i.incarnation = ANY (a.holders)
+           AND i.incarnation_state = 'running')

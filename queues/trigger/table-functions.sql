@@ -142,4 +142,6 @@ BEGIN
   RETURN @home@.@prefix@_scan_is_cheap();
 END $$;
 
+-- Include: queue-takes
+
 -- Include: record

@@ -66,6 +66,7 @@ true
       ELSIF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@ THEN
         IF change OPERATOR(pg_catalog.=) 'taken' THEN
           PERFORM @home@.@prefix@_note_take(writer, TG_ARGV[0], OLD, NEW) WHERE @reparse@;
+          PERFORM @home@.@prefix@_note_queue(NEW) WHERE @has_queue@ AND @reparse@;
         END IF;
         @note_taker@
       END IF;

@@ -192,6 +192,10 @@ SELECT xmin INTO ql3_xmin FROM @table@ WHERE @is_wanted_row@ FOR NO KEY UPDATE
   is_known_dead := strpos(current_setting('@cache@_dead', true) COLLATE "C",
                           format(@version_format@, ql3_id, judged_run, judged_lost_at, ql3_xmin)) > 0;
 
+-- Define: has_live_holder
+EXISTS (SELECT FROM @home@.@records@ AS a, @home@.@prefix@_incarnation_states AS i
+                    WHERE a.id = ql3_id AND i.incarnation = ANY (a.holders) AND i.incarnation_state = 'running')
+
 -- Define: locked_job
 @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
 

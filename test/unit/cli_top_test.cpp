@@ -225,9 +225,10 @@ TEST(TopLines, FillTheScreenWhateverItsSize) {
   TopModel model;
   TopSnapshot seen = some();
   seen.halted = {"by hand: look", "promoted"};
-  oncall::KindCounts& counts = seen.overview.kinds["job"];
+  oncall::KindCounts& counts = seen.report.overview.kinds["job"];
   counts.jobs = {{"alive", 3}, {"unchecked", 0}, {"unknown", 0}, {"dead", 0}, {"parked", 10000}};
-  counts.paused = counts.capped = true;
+  counts.paused = "maintenance";
+  counts.capped = true;
   seen.more = true;
   model.show(seen);
   EXPECT_TRUE(shows(model, "job (PAUSED): 3+ alive, 10000+ parked, NO SUPERVISOR"));

@@ -1,15 +1,19 @@
-// ql3 doctor: whether the jobs of a worker that died now would come back.
+// ql3 doctor: all findings, without a private server. See docs/3-operate/doctor.md.
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
-#include "cli/doctor/doctor.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/findings/examiner.hpp"
+#include "cli/notify/message.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
+#include "cli/presets/registration.hpp"
 
 namespace ql3::cli {
 
@@ -17,62 +21,137 @@ namespace {
 
 struct DoctorOptions {
   DatabaseOptions database;
-  std::optional<std::int64_t> max_wait;
+  oncall::Seconds max_wait;
+  oncall::Seconds max_age;
+  bool tests_notify = false;
+  std::string notify_url;
 };
 
-void print_diagnosis_json(const doctor::Diagnosis& diagnosis) {
+std::string statement_of(const findings::Finding& finding) {
+  return fmt::format("{}{}{}{}", finding.title, finding.title.empty() ? "" : ": ", finding.text,
+                     finding.advice.empty() ? "" : " (" + finding.advice + ")");
+}
+
+void print_diagnosis_json(const findings::Report& report, const std::string& dsn) {
   using Json = nlohmann::ordered_json;
   const auto text_or_null = [](const std::string& text) {
     return text.empty() ? Json() : Json(text);
   };
-  Json findings = Json::array();
-  for (const doctor::Finding& finding : diagnosis.findings) {
-    findings.push_back({{"level", name_of(finding.severity)},
-                        {"check", finding.check},
-                        {"kind", text_or_null(finding.kind)},
-                        {"subject", text_or_null(finding.subject)},
-                        {"text", finding.text},
-                        {"fix", text_or_null(finding.fix)}});
+  Json list = Json::array();
+  for (const findings::Finding& finding : report.findings) {
+    list.push_back({{"level", name_of(finding.severity)},
+                    {"check", finding.check},
+                    {"kind", text_or_null(finding.kind)},
+                    {"subject", text_or_null(finding.subject)},
+                    {"text", statement_of(finding)},
+                    {"fix", text_or_null(finding.full_fix(dsn))}});
   }
-  const oncall::Seconds& seen = diagnosis.watcher_seen;
-  fmt::print("{}\n", json_text(Json{{"ok", !diagnosis.has_failure()},
-                                    {"database", diagnosis.database},
-                                    {"kinds", diagnosis.kinds},
+  const oncall::Seconds& seen = report.watcher_seen;
+  fmt::print("{}\n", json_text(Json{{"ok", !report.has_failure()},
+                                    {"database", report.database},
+                                    {"kinds", report.kinds},
                                     {"watcher_seen_seconds", seen ? Json(*seen) : Json()},
-                                    {"findings", findings}}));
+                                    {"findings", list}}));
 }
 
-void print_diagnosis_text(const doctor::Diagnosis& diagnosis) {
+// "database shop, queue pg_boss, watcher seen 2 s ago".
+std::string diagnosis_headline(const findings::Report& report) {
+  constexpr std::size_t named_max = 5;
+  const std::vector<std::string>& kinds = report.kinds;
+  std::string queues =
+      fmt::format("queue{} {}", kinds.size() > 1 ? "s" : "", fmt::join(kinds, ", "));
+  if (kinds.empty()) queues = "no queue seen";
+  if (kinds.size() > named_max) queues = fmt::format("{} queues", kinds.size());
+  return fmt::format(
+      "database {}, {}, {}", report.database, queues,
+      report.watcher_seen ? "watcher seen " + oncall::ago(report.watcher_seen) : "no watcher seen");
+}
+
+void print_diagnosis_text(findings::Report report, const std::string& dsn) {
   constexpr std::size_t subject_width_max = 32;
-  const std::vector<doctor::Finding> findings = diagnosis.condensed();
+  for (findings::Finding& finding : report.findings) {
+    if (finding.subject.empty() && report.kinds.size() > 1) finding.subject = finding.kind;
+    if (!finding.title.empty()) finding.subject.clear();
+  }
+  const std::vector<findings::Finding> shown = findings::condensed(report.findings);
   std::size_t width = 0;
-  for (const doctor::Finding& finding : findings) {
+  for (const findings::Finding& finding : shown) {
     width = std::clamp(finding.subject.size(), width, subject_width_max);
   }
-  fmt::print("{}\n", printable(diagnosis.headline()));
-  for (const doctor::Finding& finding : findings) {
-    const bool is_failure = finding.severity == doctor::Severity::fail;
+  fmt::print("{}\n", printable(diagnosis_headline(report)));
+  for (const findings::Finding& finding : shown) {
+    const bool is_failure = finding.severity == findings::Severity::fail;
     const std::string subject =
         finding.subject.empty() ? "" : fmt::format("{:<{}}  ", printable(finding.subject), width);
-    fmt::print("{:<4}  {}{}\n", is_failure ? "FAIL" : name_of(finding.severity), subject,
-               printable(finding.sentence()));
+    const std::string fix = finding.full_fix(dsn);
+    fmt::print("{:<4}  {}{}{}\n", is_failure ? "FAIL" : name_of(finding.severity), subject,
+               printable(statement_of(finding)), fix.empty() ? "" : ": " + printable_command(fix));
   }
+}
+
+// The URL is a secret, so no message has it.
+findings::Finding send_test_message(const std::string& url, const std::string& database) {
+  if (scheme_of_url(url).empty()) {
+    throw std::invalid_argument("--test-notify needs an http or https URL in QL3_NOTIFY");
+  }
+  const notify::Changes test{{{database, {}, "test", "ql3 doctor --test-notify"}}, {}, 0};
+  const std::string fault = notify::post_message(url, default_owner(), test, {}).fault;
+  if (fault.empty())
+    return {findings::Severity::ok, "notify", {}, {}, "the test message was delivered"};
+  return {findings::Severity::fail,
+          "notify_failed",
+          {},
+          {},
+          fmt::format("the test message was not delivered ({})", fault),
+          "correct QL3_NOTIFY, or the proxy variables"};
+}
+
+findings::Report examine_for_doctor(const DoctorOptions& options) {
+  // A standby has neither the workers' sessions nor ql3's unlogged tables.
+  oncall::QueueFacts queue(connection_to(options.database, "ql3 doctor"));
+  findings::Examiner examiner(queue,
+                              {.max_wait = options.max_wait.value_or(findings::default_max_wait),
+                               .max_age = options.max_age,
+                               .covers_setup = true});
+  findings::Report report;
+  queue.read([&](inspect::QueueReader& reader) {
+    Connection& connection = reader.connection();
+    try {
+      report = examiner.examine(presets::has_extension(connection) ? &connection : nullptr);
+    } catch (const StoreError& error) {
+      if (error.sqlstate().empty()) throw;
+      // A role without a profile, for example, still sees what the queue's own tables tell.
+      report = examiner.examine(nullptr);
+      if (!report.has_failure()) throw;
+    }
+  });
+  return report;
 }
 
 int run_doctor(const DoctorOptions& options) {
-  // A standby has neither the workers' sessions nor ql3's unlogged tables.
-  inspect::QueueReader reader(connection_to(options.database, "ql3 doctor"));
-  const doctor::Diagnosis diagnosis =
-      doctor::diagnose(reader, options.max_wait.value_or(doctor::default_max_wait));
-  (options.database.json ? print_diagnosis_json : print_diagnosis_text)(diagnosis);
-  return diagnosis.has_failure() ? not_converged : done;
+  findings::Report report = examine_for_doctor(options);
+  if (options.tests_notify)
+    report.findings.push_back(send_test_message(options.notify_url, report.database));
+  std::ranges::stable_sort(report.findings, {}, [](const findings::Finding& each) {
+    return std::tuple(each.severity, each.subject.empty(), each.subject);
+  });
+  if (options.database.json) {
+    print_diagnosis_json(report, options.database.dsn);
+  } else {
+    print_diagnosis_text(report, options.database.dsn);
+  }
+  return report.has_failure() ? not_converged : done;
 }
 
 Run declare_doctor(CLI::App& app) {
   const auto options = std::make_shared<DoctorOptions>();
+  // The option --notify of other commands removes the variable while the command line is read.
+  if (const char* const url = std::getenv("QL3_NOTIFY")) options->notify_url = url;
   add_dsn_option(app, options->database.dsn);
   app.add_flag("--json", options->database.json, "print the result as JSON");
   add_max_wait(app, options->max_wait, "default 5min");
+  add_max_age(app, options->max_age);
+  app.add_flag("--test-notify", options->tests_notify, "also post a test message to QL3_NOTIFY");
   app.footer(
       "Exit codes: 0 no failure, also with warnings; 1 a check failed; 4 database unreachable.\n"
       "Example: ql3 doctor --max-wait 15min");
@@ -80,7 +159,7 @@ Run declare_doctor(CLI::App& app) {
 }
 
 const Command doctor_command(Group::first_day, "doctor",
-                             "check that the jobs of a worker that died now would come back",
+                             "check that no job is stuck, and that every worker is protected",
                              {DatabaseUrl::preferred, UnderWatch::direct}, declare_doctor);
 
 }  // namespace

@@ -12,7 +12,8 @@
 #include "cli/command.hpp"
 #include "cli/commands/status_views.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/oncall/overview_output.hpp"
+#include "cli/findings/examiner.hpp"
+#include "cli/findings/output.hpp"
 #include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
 #include "client/candidates.hpp"
@@ -29,7 +30,7 @@ constexpr Clock::Length limit = std::chrono::seconds(10);
 struct StatusOptions {
   DatabaseOptions database;
   bool check = false;
-  std::optional<Milliseconds> max_age;
+  oncall::Seconds max_age;
   oncall::Seconds max_wait;
 };
 
@@ -120,7 +121,7 @@ struct Seen {
   std::optional<std::vector<Section>> views;
 };
 
-void print_status_json(const Seen& seen, const oncall::Overview& overview) {
+void print_status_json(const Seen& seen, const findings::Report& report) {
   const auto& [sources, unattached, kinds, writable, has_more, views] = seen;
   nlohmann::ordered_json json = {
       {"writable", writable}, {"has_more", has_more}, {"kinds", nlohmann::ordered_json::array()}};
@@ -141,7 +142,7 @@ void print_status_json(const Seen& seen, const oncall::Overview& overview) {
   if (views) {
     for (const Section& section : *views) json[section.name] = section.rows;
   }
-  add_overview(json, overview);
+  add_report(json, report);
   fmt::print("{}\n", json_text(json));
 }
 
@@ -150,18 +151,19 @@ bool has_unmirrored_jobs(const oncall::Overview& overview) {
                              [](const auto& each) { return each.second.unmirrored > 0; });
 }
 
-void print_status_text(const Seen& seen, const oncall::Overview& overview, const std::string& dsn) {
-  fmt::print("{} (server: {})\n", overview.headline(),
+void print_status_text(const Seen& seen, const findings::Report& report, const std::string& dsn) {
+  const oncall::Overview& overview = report.overview;
+  fmt::print("{} (server: {})\n", report.headline(),
              seen.writable ? "primary" : "standby or read-only, may lag");
-  if (!overview.kinds.empty()) print_counts(overview);
+  if (!overview.kinds.empty()) findings::print_counts(overview);
   if (seen.unattached) {
     fmt::print("no source of your own is attached\n");
   } else if (seen.sources && seen.kinds.empty() && overview.notes.empty() &&
              !has_unmirrored_jobs(overview)) {
     fmt::print("every attached source was read and lists nothing\n");
   }
-  print_job_problems(overview, dsn);
-  print_oldest_jobs(overview, dsn);
+  print_attention(report, dsn);
+  findings::print_oldest_jobs(overview, dsn);
   if (seen.views) {
     print_sections(*seen.views, dsn);
   } else {
@@ -190,12 +192,16 @@ int status(const StatusOptions& given) {
   PgCandidateSource source(std::move(connection));
   Seen seen;
   seen.views = read_sections(reading);
-  oncall::OverviewOptions wanted{
-      .oldest_jobs = 3, .counts_waiting = true, .max_wait = given.max_wait};
-  if (given.max_age)
-    wanted.max_age = std::chrono::ceil<std::chrono::seconds>(*given.max_age).count();
-  const oncall::Overview overview = oncall::read_overview(reading, wanted);
-  const LiveJobs live = options.json ? oldest_live_jobs(reading, overview) : LiveJobs();
+  findings::Report report =
+      findings::Examiner(*oncall::queue_facts(),
+                         {.max_wait = given.max_wait, .max_age = given.max_age, .oldest_jobs = 3})
+          .examine(&reading);
+  // The check that --max-wait asks for must not pass unseen.
+  for (findings::Finding& each : report.findings) {
+    if (given.max_wait && each.check == "unreadable" && !each.kind.empty())
+      each.is_advisory = false;
+  }
+  const LiveJobs live = options.json ? oldest_live_jobs(reading, report.overview) : LiveJobs();
   try {
     seen.kinds = look(source, live, seen.writable, seen.has_more);
     seen.sources = true;
@@ -205,19 +211,18 @@ int status(const StatusOptions& given) {
     seen.writable = is_writable(reading);
   }
   if (options.json) {
-    print_status_json(seen, overview);
+    print_status_json(seen, report);
   } else {
-    print_status_text(seen, overview, options.dsn);
+    print_status_text(seen, report, options.dsn);
   }
-  return given.check && !overview.problems.empty() ? not_converged : done;
+  return given.check && !report.attention().empty() ? not_converged : done;
 }
 
 Run declare_status(CLI::App& app) {
   const auto options = std::make_shared<StatusOptions>();
   add_database_options(app, options->database);
   app.add_flag("--check", options->check, "exit with status 1 if anything needs attention");
-  add_duration(app, "--max-age", options->max_age, std::chrono::seconds(1), std::chrono::days(365),
-               "a job that has run for longer needs attention");
+  add_max_age(app, options->max_age);
   add_max_wait(app, options->max_wait, "default: not checked");
   app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
   return [options] { return status(*options); };

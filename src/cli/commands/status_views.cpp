@@ -102,7 +102,7 @@ const Query queries[] = {
     {"crash_loops",
      "jobs that keep killing workers",
      "SELECT kind, id, deaths, " + oncall::age_of("last_death") + " FROM (" +
-         oncall::recent_deaths_query +
+         oncall::recent_deaths_query() +
          ") AS jobs WHERE deaths > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
      {"kind", "id", "deaths", "since_last"},
      next_of_job},

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
-#include "cli/doctor/doctor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
@@ -194,13 +193,15 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   const ServiceManager manager;
   const SignalWatch signals("stopping after the current check", "stopping at once");
   Printer printer(options);
+  const std::int64_t max_wait = options.max_wait.value_or(findings::default_max_wait);
   std::optional<Metrics> metrics;
-  if (!options.metrics.empty()) metrics.emplace(options.metrics, options.dsns, options.queue_dsns);
+  if (!options.metrics.empty())
+    metrics.emplace(options.metrics, options.dsns, options.queue_dsns, max_wait);
   std::optional<notify::Notifier> notifier;
   if (!options.notify.empty() && !options.once && !options.until_converged && !options.dry_run) {
-    notifier.emplace(notify::NotifyOptions{
-        options.notify, *options.owner, options.dsns, options.queue_dsns, options.kinds,
-        options.max_wait.value_or(doctor::default_max_wait), options.recheck});
+    notifier.emplace(notify::NotifyOptions{options.notify, *options.owner, options.dsns,
+                                           options.queue_dsns, options.kinds, max_wait,
+                                           options.recheck});
   }
   std::deque<Pulse> pulses(options.dsns.size());
   std::deque<Cell> cells;
@@ -299,7 +300,7 @@ void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
          "post to this webhook when something starts or stops needing attention")
       ->envname(notify_variable)
       ->type_name("URL");
-  add_max_wait(app, options.max_wait, "for --notify; default 5min");
+  add_max_wait(app, options.max_wait, "for --notify and --metrics; default 5min");
 }
 
 namespace {

@@ -15,7 +15,7 @@
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
-#include "cli/oncall/overview_output.hpp"
+#include "cli/findings/output.hpp"
 #include "cli/output.hpp"
 #include "cli/top/feed.hpp"
 #include "cli/top/terminal.hpp"
@@ -41,7 +41,7 @@ int print_once(const TopOptions& options, TopSnapshot seen) {
     shown.rows.clear();
     for (const TopRow* const row : model.rows()) shown.rows.push_back(*row);
     nlohmann::ordered_json json = to_json(shown);
-    add_overview(json, shown.overview);
+    add_report(json, shown.report);
     fmt::print("{}\n", json_text(json));
   } else {
     model.show(std::move(seen));

@@ -8,7 +8,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/job_details.hpp"
-#include "cli/oncall/overview_output.hpp"
+#include "cli/findings/output.hpp"
 #include "cli/oncall/workers.hpp"
 #include "cli/output.hpp"
 
@@ -45,7 +45,7 @@ void print_workers_json(const oncall::WorkerList& list) {
                        {"evidence", worker.evidence},
                        {"check_age_seconds", worker.check_age ? Json(*worker.check_age) : Json()},
                        {"jobs", worker.jobs},
-                       {"oldest", oncall::jobs_json(worker.oldest)}});
+                       {"oldest", findings::jobs_json(worker.oldest)}});
   }
   fmt::print("{}\n", json_text(Json{{"workers", workers}, {"complete", list.gaps.empty()}}));
 }

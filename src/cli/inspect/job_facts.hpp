@@ -18,9 +18,10 @@ struct RunningFacts {
   std::string worker;
   std::optional<std::int64_t> age;
   std::optional<std::int64_t> heartbeat_age;
+  bool has_live_holder = false;  // also if the source names no worker, after an edit
 };
 
-// By ID, for those of the jobs that are running. Both functions throw StoreError.
+// By ID, for those of the jobs that are running. All functions throw StoreError.
 std::map<std::string, RunningFacts> read_running_facts(QueueReader& reader,
                                                        const presets::Queue& queue,
                                                        std::span<const std::string> ids);
@@ -29,5 +30,8 @@ std::map<std::string, RunningFacts> read_running_facts(QueueReader& reader,
 std::optional<std::set<std::string>> read_unfinished(QueueReader& reader,
                                                      const presets::Queue& queue,
                                                      std::span<const std::string> ids);
+
+// Whether the latest death of its worker has failed the job.
+bool read_failed(QueueReader& reader, const presets::Queue& queue, const std::string& id);
 
 }  // namespace ql3::cli::inspect

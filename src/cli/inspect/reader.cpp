@@ -108,6 +108,10 @@ void QueueReader::add_optional_tables(const presets::Queue& queue, const std::st
     const std::string name = query.substr(at + 1, query.find('@', at + 1) - at - 1);
     values[name] = table_or_none(queue.schema, name.substr(mark.size() - 1));
   }
+  if (query.find("@optional_queue_takes@") != std::string::npos) {
+    values["optional_queue_takes"] =
+        table_or_none(queue.home(), queue.preset.prefix() + "_queue_takes");
+  }
   if (query.find("@optional_records@") != std::string::npos) {
     values["optional_records"] = table_or_none(queue.home(), queue.preset.records);
   }

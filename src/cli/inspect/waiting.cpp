@@ -26,8 +26,8 @@ SELECT latest.at > @since@ AS is_recent,
                                ORDER BY 1 DESC NULLS LAST LIMIT 1))
           FROM (SELECT NULL::timestamptz AS taken_at) AS none OFFSET 0) AS latest (at))";
 
-// This is longer than pg-boss's default polling interval.
-constexpr std::chrono::milliseconds second_look_pause{2500};
+// Workers do not wait between the jobs of a backlog, and ql3 doctor must answer within a second.
+constexpr std::chrono::milliseconds second_look_pause{400};
 
 bool has_waiting_rule(const presets::Queue& queue) {
   if (queue.preset.name == presets::custom_table_preset) {
@@ -76,13 +76,13 @@ LatestTake read_latest_take(QueueReader& reader, const presets::Queue& queue, st
   return {row.at("is_recent") == true, row.at("is_deleted") == true};
 }
 
-void read_hidden_pause(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
-  const std::string condition = QueueReader::section(queue, "hidden_pause");
-  if (condition.empty()) return;
-  const nlohmann::json is_running =
-      reader.rows(queue, fmt::format("SELECT {} AS is_running", condition)).at(0).at("is_running");
-  waiting.hides_pauses = !is_running.is_null();
-  if (is_running == true) waiting.doubt = StallDoubt::hidden_pause;
+std::optional<bool> read_condition(QueueReader& reader, const presets::Queue& queue,
+                                   const std::string& condition,
+                                   const watch::ScriptValues& values) {
+  if (condition.empty()) return std::nullopt;
+  const nlohmann::json holds =
+      reader.rows(queue, fmt::format("SELECT {} AS holds", condition), values).at(0).at("holds");
+  return holds.is_null() ? std::nullopt : std::optional(holds == true);
 }
 
 WaitingGroup read_stranded(QueueReader& reader, const presets::Queue& queue,
@@ -113,14 +113,15 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   waiting.is_defined = has_waiting_rule(queue);
   if (!waiting.is_defined) return waiting;
 
-  const std::string taken = max_wait ? QueueReader::section(queue, "taken") : "true";
   const bool has_notes = max_wait && reader.has_table(queue, "takers");
+  const auto section = [&](const char* name) {
+    const std::string noted = fmt::format("coalesce({} > @since@, false)", noted_take_time);
+    return watch::fill_script(QueueReader::section(queue, name),
+                              {{"noted_take", has_notes ? noted : "false"}});
+  };
+  const std::string taken = max_wait ? section("taken") : "true";
   const bool has_names = taken.find("@of_queue@") != std::string::npos;
-  const std::string taken_here = watch::fill_script(
-      taken,
-      {{"of_queue", "= w.queue"},
-       {"noted_take",
-        has_notes ? fmt::format("coalesce({} > @since@, false)", noted_take_time) : "false"}});
+  const std::string taken_here = watch::fill_script(taken, {{"of_queue", "= w.queue"}});
   const std::string query = fmt::format(
       "SELECT queue, jobs, {} AS wait, CASE WHEN due < @since@ THEN ({}) IS NOT TRUE END"
       " AS is_stalled FROM ({}) AS w (queue, jobs, due) WHERE jobs > 0 ORDER BY due",
@@ -131,8 +132,13 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   LatestTake latest;
   if (has_notes && has_names) latest = read_latest_take(reader, queue, taken, values);
   if (!has_notes || latest.is_recent) drop_moving_queues(reader, queue, query, values, waiting);
-  if (latest.is_deleted) waiting.doubt = StallDoubt::deleted_jobs;
-  read_hidden_pause(reader, queue, waiting);
+  if (latest.is_deleted || read_condition(reader, queue, section("unnamed_take"), values) == true) {
+    waiting.doubt = StallDoubt::deleted_jobs;
+  }
+  const std::optional<bool> is_running =
+      read_condition(reader, queue, section("hidden_pause"), values);
+  waiting.hides_pauses = is_running.has_value();
+  if (is_running == true) waiting.doubt = StallDoubt::hidden_pause;
   return waiting;
 }
 

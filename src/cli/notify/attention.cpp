@@ -5,103 +5,119 @@
 
 #include <fmt/format.h>
 
-#include "cli/doctor/doctor.hpp"
+#include "cli/control/registration.hpp"
 #include "cli/log.hpp"
-#include "cli/oncall/overview.hpp"
-#include "client/store_error.hpp"
+#include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::notify {
-
-namespace {
-
-constexpr const char* finding_place = "doctor";
-
-// The others are among the problems of the overview, or are not this watcher's concern.
-bool is_worth_a_message(const doctor::Finding& finding) {
-  const auto others = {"no_watcher", "paused",   "unprotected_jobs",
-                       "not_set_up", "no_queue", "other_owner"};
-  // A stall that looks like a pause must not go unnoticed.
-  if (finding.check == "waiting_or_paused") return true;
-  return finding.severity == doctor::Severity::fail &&
-         std::ranges::find(others, finding.check) == others.end();
-}
-
-}  // namespace
 
 Attention::Attention(const ConnectionOptions& control, const ConnectionOptions& queue,
                      std::string name, std::vector<std::string> kinds, std::int64_t max_wait)
     : control_(control),
       queue_(queue),
-      facts_(queue),
+      examiner_(queue_, {.max_wait = max_wait}),
       key_(name),
       name_(std::move(name)),
-      kinds_(std::move(kinds)),
-      max_wait_(max_wait) {}
+      kinds_(std::move(kinds)) {}
 
-bool Attention::is_watched(const std::string& kind) const {
-  return kinds_.empty() || kind == "dispatch" || std::ranges::count(kinds_, kind) > 0;
-}
-
-void Attention::add(Causes& causes, const std::string& kind, const std::string& state,
-                    const std::string& place, const std::string& text) {
-  const std::string key = fmt::format("{}\n{}\n{}\n{}", key_, kind, state, place);
-  causes.try_emplace(key, Cause{name_, kind, state, text});
-  ++repeats_[key];
-}
-
-void Attention::read_problems(Causes& causes) {
-  for (const oncall::Problem& problem :
-       oncall::read_overview(control_, {.oldest_jobs = 1, .facts = &facts_}).problems) {
-    if (!is_watched(problem.kind)) continue;
-    add(causes, problem.kind, problem.state, "@" + problem.host,
-        fmt::format("{}: {}", problem.title, problem.reason));
-  }
-}
-
-void Attention::read_findings(Causes& causes) {
-  const doctor::Diagnosis diagnosis = doctor::diagnose(queue_, max_wait_);
-  name_ = diagnosis.database;
-  for (const doctor::Finding& finding : diagnosis.findings) {
-    if (!is_worth_a_message(finding)) continue;
-    if (finding.check != "unreadable") {
-      if (!is_watched(finding.kind)) continue;
-      add(causes, finding.kind, finding.check, finding_place,
-          fmt::format("{}: {}{}{}", finding.kind, finding.subject,
-                      finding.subject.empty() ? "" : ": ", finding.sentence()));
-      continue;
-    }
-    if (!std::exchange(has_warned_, true)) {
-      log::warn("notifications omit the checks of ql3 doctor, which {}", finding.sentence());
-    }
-    // What cannot be seen has not ended.
-    for (const auto& [key, cause] : latest_) {
-      const bool is_hidden = finding.kind.empty() || cause.kind == finding.kind;
-      if (is_hidden && key.ends_with(fmt::format("\n{}", finding_place)))
-        causes.emplace(key, cause);
-    }
-  }
-}
-
-const Causes& Attention::read() {
-  Causes causes;
-  repeats_.clear();
+Causes Attention::read() {
+  findings::Report report;
   try {
-    read_findings(causes);
-    queue_.connection().drop();
-    read_problems(causes);
-    for (const auto& [key, count] : repeats_) {
-      if (count > 1) causes.at(key).text += fmt::format(" (and {} more like it)", count - 1);
-    }
-    latest_ = std::move(causes);
+    report = examiner_.examine(&control_);
   } catch (const StoreError& error) {
-    add(latest_, {}, "unreachable", {},
-        fmt::format("The database cannot be read ({})", error.what()));
+    report.findings = {{findings::Severity::fail,
+                        "unreachable",
+                        {},
+                        {},
+                        fmt::format("the database cannot be read ({})", error.what())}};
   }
-  // A role's connections are scarce, and these are idle most of the time.
-  control_.drop();
-  facts_.disconnect();
-  queue_.connection().drop();
-  return latest_;
+  if (!report.database.empty()) name_ = report.database;
+  Causes causes;
+  std::map<std::string, int> repeats;
+  for (const findings::Finding& each : report.findings) {
+    const bool is_watched = kinds_.empty() || each.kind.empty() || each.kind == "dispatch" ||
+                            std::ranges::count(kinds_, each.kind) > 0;
+    if (!is_watched || each.check == "notify_failed") continue;
+    if (each.check == "unreadable" && each.is_advisory && !std::exchange(has_warned_, true)) {
+      log::warn("notifications omit some checks of ql3 doctor, which {}", each.text);
+    }
+    if (!each.needs_attention()) continue;
+    // A second queue without a worker is a new cause, but a second worker with one mistake is not.
+    const std::string key = fmt::format("{}\n{}\n{}\n{}", key_, each.kind, each.status_name(),
+                                        each.title.empty() ? "" : each.subject);
+    std::string text = fmt::format("{}: {}", each.heading(), each.text);
+    if (!each.remedy && !each.fix.empty()) text += ": " + each.fix;
+    causes.try_emplace(key, Cause{name_, each.kind, each.status_name(), text});
+    ++repeats[key];
+  }
+  for (const auto& [key, count] : repeats) {
+    if (count > 1) causes.at(key).text += fmt::format(" (and {} more like it)", count - 1);
+  }
+  // What cannot be seen has not ended.
+  for (const findings::Finding& each : report.attention()) {
+    if (each.status_name() != "unreadable" && each.check != "unreachable") continue;
+    for (const auto& [key, cause] : previous_) {
+      if (each.kind.empty() || cause.kind == each.kind) causes.emplace(key, cause);
+    }
+  }
+  return causes;
+}
+
+// Watchers share a table. A supervisor may write none, so it keeps a session with a telling name.
+void Attention::publish(const std::string& fault, std::chrono::seconds life) {
+  constexpr const char* statement = R"(
+      INSERT INTO {}.ql3_watch_reports
+      VALUES ('ql3 notify', '', now(), false, NULL, now() + interval '{} s', 0, to_jsonb({}::text))
+          ON CONFLICT (kind, watcher) DO UPDATE
+         SET seen_at = now(), expires_at = excluded.expires_at, results = excluded.results
+      RETURNING 1)";
+  if (fault.empty()) fault_session_.reset();
+  if (fault.empty() && !has_fault_row_) return;
+  queue_.read([&](inspect::QueueReader& reader) {
+    for (const watch::SourceName& source : watch::registered_sources(reader.connection())) {
+      if (!source.is_shared()) continue;
+      watch::query_pinned(
+          reader.connection(),
+          watch::set_local_role(source.owner) +
+              fmt::format(statement, source.schema, life.count(), presets::sql_literal(fault)));
+      has_fault_row_ = true;
+    }
+  });
+  if (std::exchange(has_fault_row_, has_fault_row_ && !fault.empty())) return;
+  if (!fault_session_) fault_session_.emplace(queue_.options());
+  oncall::fetch(*fault_session_, "SELECT pg_catalog.set_config('application_name', $1, false)",
+                {std::string(findings::notify_fault_prefix) + fault});
+}
+
+void Attention::start(const std::string& fault, std::chrono::seconds fault_life) {
+  if (!finish({})) return;
+  pending_ = std::async(std::launch::async, [=, this] {
+    Causes causes = read();
+    try {
+      publish(fault, fault_life);
+    } catch (const StoreError& error) {
+      log::write(log::Rank::debug, error.what());  // the next check tries again
+    }
+    // A role's connections are scarce, and these are idle most of the time.
+    control_.drop();
+    queue_.disconnect();
+    return causes;
+  });
+}
+
+// A dead worker's jobs need attention only for the moment until they are requeued.
+bool Attention::finish(std::chrono::steady_clock::time_point deadline) {
+  if (!pending_.valid()) return true;
+  if (pending_.wait_until(deadline) != std::future_status::ready) return false;
+  Causes current = pending_.get();
+  std::erase_if(confirmed_, [&](const auto& each) {
+    return !current.contains(each.first) && !previous_.contains(each.first);
+  });
+  for (const auto& [key, cause] : current) {
+    if (previous_.contains(key)) confirmed_[key] = cause;
+  }
+  previous_ = std::move(current);
+  return true;
 }
 
 }  // namespace ql3::cli::notify

@@ -1,12 +1,12 @@
 // What needs attention in one database, grouped by cause. This folder is --notify.
 #pragma once
 
+#include <future>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "cli/inspect/reader.hpp"
-#include "cli/oncall/queue_facts.hpp"
+#include "cli/findings/examiner.hpp"
 
 namespace ql3::cli::notify {
 
@@ -20,6 +20,7 @@ struct Cause {
 // By a key that stays the same for as long as the cause does.
 using Causes = std::map<std::string, Cause>;
 
+// It reads on a thread of its own, so that a database that hangs delays no other's alerts.
 // Thread rule: one thread at a time.
 class Attention {
  public:
@@ -27,26 +28,32 @@ class Attention {
   Attention(const ConnectionOptions& control, const ConnectionOptions& queue, std::string name,
             std::vector<std::string> kinds, std::int64_t max_wait);
 
-  // A database that cannot be read is a cause, and ends none of the earlier ones.
-  const Causes& read();
+  // Starts a check, unless one is in progress. The check also publishes `fault`, which is why the
+  // latest message was not delivered, for `fault_life`.
+  void start(const std::string& fault, std::chrono::seconds fault_life);
+
+  // Waits for the check in progress, and returns whether there is none any more.
+  bool finish(std::chrono::steady_clock::time_point deadline);
+
+  // What two checks in a row have agreed on.
+  const Causes& confirmed() const { return confirmed_; }
 
  private:
-  bool is_watched(const std::string& kind) const;
-  void add(Causes& causes, const std::string& kind, const std::string& state,
-           const std::string& place, const std::string& text);
-  void read_problems(Causes& causes);
-  void read_findings(Causes& causes);
+  Causes read();
+  void publish(const std::string& fault, std::chrono::seconds life);
 
   Connection control_;
-  inspect::QueueReader queue_;
-  oncall::QueueFacts facts_;
+  oncall::QueueFacts queue_;
+  findings::Examiner examiner_;
   const std::string key_;
   std::string name_;
   const std::vector<std::string> kinds_;
-  const std::int64_t max_wait_;
-  std::map<std::string, int> repeats_;
-  Causes latest_;
+  std::optional<Connection> fault_session_;
+  bool has_fault_row_ = false;
   bool has_warned_ = false;
+  Causes previous_;
+  Causes confirmed_;
+  std::future<Causes> pending_;
 };
 
 }  // namespace ql3::cli::notify

@@ -10,7 +10,10 @@ namespace ql3::cli::notify {
 
 namespace {
 
-constexpr std::size_t message_lines_max = 8;
+constexpr Clock::Length message_limit = std::chrono::seconds(10);
+constexpr std::size_t receipt_bytes_max = std::size_t{64} * 1024;
+// Discord's limit is 2,000 characters. The rest is for headings, and for the counts of other lines.
+constexpr std::size_t message_bytes_max = 1'900;
 constexpr std::size_t message_line_bytes_max = 400;
 constexpr std::size_t message_events_max = 100;
 
@@ -32,28 +35,31 @@ std::string inert_text(const std::string& text) {
   return inert;
 }
 
-std::string message_block(const char* heading, const std::vector<Cause>& causes) {
-  if (causes.empty()) return {};
-  std::string block = fmt::format("\n{}:\n```\n", heading);
-  for (std::size_t at = 0; at < std::min(causes.size(), message_lines_max); ++at) {
-    block += inert_text(fmt::format("[{}] {}", causes[at].database, causes[at].text)) + "\n";
+void add_block(std::string& text, const char* heading, const std::vector<Cause>& causes) {
+  if (causes.empty()) return;
+  text += fmt::format("\n{}:\n```\n", heading);
+  std::size_t left_out = 0;
+  for (const Cause& cause : causes) {
+    const std::string line = inert_text(fmt::format("[{}] {}", cause.database, cause.text)) + "\n";
+    if (text.size() + line.size() > message_bytes_max) {
+      ++left_out;
+    } else {
+      text += line;
+    }
   }
-  if (causes.size() > message_lines_max) {
-    block += fmt::format("and {} more\n", causes.size() - message_lines_max);
-  }
-  return block + "```";
+  if (left_out > 0) text += fmt::format("and {} more\n", left_out);
+  text += "```";
 }
-
-}  // namespace
 
 std::string message_json(const std::string& watcher, const Changes& changes) {
   using Json = nlohmann::ordered_json;
   std::string summary = fmt::format("{} items need attention", changes.open);
   if (changes.open < 2)
     summary = changes.open == 0 ? "nothing needs attention" : "1 item needs attention";
-  const std::string text =
-      fmt::format("ql3 on `{}`: {}.{}{}", inert_text(watcher), summary,
-                  message_block("New", changes.started), message_block("Resolved", changes.ended));
+  if (changes.started.size() == 1 && changes.started[0].state == "test") summary = "this is a test";
+  std::string text = fmt::format("ql3 on `{}`: {}.", inert_text(watcher), summary);
+  add_block(text, "New", changes.started);
+  add_block(text, "Resolved", changes.ended);
   Json events = Json::array();
   for (const auto& [event, causes] :
        {std::pair("started", &changes.started), std::pair("ended", &changes.ended)}) {
@@ -68,6 +74,23 @@ std::string message_json(const std::string& watcher, const Changes& changes) {
   }
   return json_text(
       Json{{"text", text}, {"watcher", watcher}, {"open", changes.open}, {"events", events}});
+}
+
+}  // namespace
+
+HttpAnswer post_message(const std::string& url, const std::string& sender, const Changes& changes,
+                        const std::stop_token& stop) {
+  HttpAnswer answer = fetch({.url = url,
+                             .ca_file = {},
+                             .headers = {"Content-Type: application/json"},
+                             .said = message_json(sender, changes),
+                             .timeout = message_limit,
+                             .answer_max = receipt_bytes_max,
+                             .hear = {},
+                             .uses_proxy = true},
+                            stop);
+  if (answer.status / 100 == 2) answer.fault.clear();
+  return answer;
 }
 
 }  // namespace ql3::cli::notify

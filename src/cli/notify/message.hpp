@@ -1,10 +1,12 @@
-// The JSON that --notify posts.
+// The message that --notify posts.
 #pragma once
 
+#include <stop_token>
 #include <string>
 #include <vector>
 
 #include "cli/notify/attention.hpp"
+#include "client/probe/exchange.hpp"
 
 namespace ql3::cli::notify {
 
@@ -14,7 +16,9 @@ struct Changes {
   std::size_t open = 0;  // the causes that remain
 };
 
-// Its field "text" is safe for Slack and for the chat services that accept Slack's format.
-std::string message_json(const std::string& watcher, const Changes& changes);
+// Its field "text" is safe for Slack and for the chat services that accept Slack's format. The
+// answer's fault is empty if it was delivered.
+HttpAnswer post_message(const std::string& url, const std::string& sender, const Changes& changes,
+                        const std::stop_token& stop);
 
 }  // namespace ql3::cli::notify

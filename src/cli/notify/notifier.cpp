@@ -8,7 +8,6 @@
 #include "cli/command.hpp"
 #include "cli/log.hpp"
 #include "client/base/retry.hpp"
-#include "client/probe/exchange.hpp"
 
 namespace ql3::cli::notify {
 
@@ -17,12 +16,8 @@ namespace {
 // After a burst, one message a minute. Changes that have to wait are sent together.
 constexpr Clock::Length message_period = std::chrono::minutes(1);
 constexpr int message_burst = 5;
-constexpr Clock::Length message_limit = std::chrono::seconds(10);
-constexpr std::size_t receipt_bytes_max = std::size_t{64} * 1024;
-// A large queue is read less often.
-constexpr int reading_pause_factor = 50;
-constexpr Clock::Length cheap_reading = std::chrono::milliseconds(500);
-constexpr Clock::Length reading_pause_max = std::chrono::minutes(2);
+constexpr std::size_t unsent_causes_max = 1'000;
+constexpr std::chrono::seconds retry_after_max = std::chrono::hours(1);
 
 ConnectionOptions notifier_connection(const std::string& dsn) {
   ConnectionOptions options = connection_to({dsn}, "ql3 notify");
@@ -51,17 +46,15 @@ Notifier::Notifier(NotifyOptions options) : options_(std::move(options)) {
 
 bool Notifier::stop() {
   stop_.request_stop();
-  return thread_.wait_for(std::chrono::seconds(2)) == std::future_status::ready;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+  return thread_.wait_until(deadline) == std::future_status::ready &&
+         std::ranges::all_of(databases_, [&](Attention& each) { return each.finish(deadline); });
 }
 
 void Notifier::run() {
-  Clock::Length pause = options_.period;
-  while (sleep_until(boot_clock(), BootClock::now() + pause, stop_.get_token())) {
+  while (sleep_until(boot_clock(), BootClock::now() + options_.period, stop_.get_token())) {
     try {
-      const Clock::Time began = BootClock::now();
       observe();
-      const Clock::Length excess = BootClock::now() - began - cheap_reading;
-      pause = std::max(options_.period, std::min(reading_pause_factor * excess, reading_pause_max));
       deliver();
     } catch (const std::exception& error) {
       log::warn("could not check what needs a notification: {}", error.what());
@@ -69,52 +62,50 @@ void Notifier::run() {
   }
 }
 
-// A dead worker's jobs need attention only for the moment until they are requeued.
 void Notifier::observe() {
+  const auto fault_life =
+      std::chrono::ceil<std::chrono::seconds>(3 * options_.period + message_period);
+  for (Attention& database : databases_) database.start(fault_, fault_life);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   Causes current;
   for (Attention& database : databases_) {
-    const Causes& causes = database.read();
-    current.insert(causes.begin(), causes.end());
+    database.finish(deadline);
+    current.insert(database.confirmed().begin(), database.confirmed().end());
   }
-  std::erase_if(confirmed_, [&](const auto& each) {
-    return !current.contains(each.first) && !previous_.contains(each.first);
-  });
-  for (const auto& [key, cause] : current) {
-    if (previous_.contains(key)) confirmed_[key] = cause;
+  confirmed_ = std::move(current);
+  for (const auto& [key, cause] : confirmed_) {
+    if (!announced_.contains(key) && unsent_.size() < unsent_causes_max) unsent_[key] = cause;
   }
-  previous_ = std::move(current);
 }
 
-// A retry sends what has changed by then, so nothing piles up while the receiver is down.
+// A retry sends all that has changed by then in one message.
 void Notifier::deliver() {
-  const Changes changes{causes_not_in(confirmed_, announced_),
-                        causes_not_in(announced_, confirmed_), confirmed_.size()};
+  Causes known = announced_;
+  known.insert(unsent_.begin(), unsent_.end());
+  const Changes changes{causes_not_in(unsent_, {}), causes_not_in(known, confirmed_),
+                        confirmed_.size()};
   const Clock::Time now = BootClock::now();
-  if (changes.started.empty() && changes.ended.empty()) return;
+  if (changes.started.empty() && changes.ended.empty() && fault_.empty()) return;
   if (now < next_attempt_ || quota_spent_until_ > now + (message_burst - 1) * message_period)
     return;
-  const HttpAnswer answer = fetch({.url = options_.url,
-                                   .ca_file = {},
-                                   .headers = {"Content-Type: application/json"},
-                                   .said = message_json(options_.watcher, changes),
-                                   .timeout = message_limit,
-                                   .answer_max = receipt_bytes_max,
-                                   .hear = {}},
-                                  stop_.get_token());
-  if (answer.status / 100 == 2) {
+  const HttpAnswer answer =
+      post_message(options_.url, options_.watcher, changes, stop_.get_token());
+  fault_ = answer.fault;
+  if (fault_.empty()) {
     announced_ = confirmed_;
+    unsent_.clear();
     quota_spent_until_ = std::max(quota_spent_until_, now) + message_period;
     if (std::exchange(failures_, 0) > 0) log::info("notifications are delivered again");
     return;
   }
   if (failures_ == 0 && !stop_.stop_requested()) {
-    log::warn("could not deliver a notification, and will retry: {}", answer.fault);
+    log::warn("could not deliver a notification, and will retry: {}", fault_);
   }
   constexpr int doublings_max = 6;
-  next_attempt_ =
-      BootClock::now() +
-      std::min<Clock::Length>(options_.period * (1 << std::min(failures_++, doublings_max)),
-                              5 * message_period);
+  const Clock::Length backoff = std::min<Clock::Length>(
+      options_.period * (1 << std::min(failures_++, doublings_max)), 5 * message_period);
+  next_attempt_ = BootClock::now() +
+                  std::max<Clock::Length>(backoff, std::min(answer.retry_after, retry_after_max));
 }
 
 }  // namespace ql3::cli::notify

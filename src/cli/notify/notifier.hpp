@@ -39,12 +39,13 @@ class Notifier {
 
   const NotifyOptions options_;
   std::list<Attention> databases_;
-  Causes previous_;   // of the last reading
-  Causes confirmed_;  // what two readings in a row have agreed on
+  Causes confirmed_;
+  Causes unsent_;     // includes what has ended before it could be sent
   Causes announced_;  // what the receiver knows
   Clock::Time quota_spent_until_;
   Clock::Time next_attempt_;
   int failures_ = 0;
+  std::string fault_;  // of the latest message
   std::stop_source stop_;
   std::future<void> thread_;
 };

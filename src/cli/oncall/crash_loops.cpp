@@ -1,10 +1,9 @@
 #include "cli/oncall/crash_loops.hpp"
 
-#include <map>
-
 #include <fmt/format.h>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/presets/template.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -15,36 +14,6 @@ namespace {
 constexpr const char* crash_loop_condition =
     "deaths >= 3 AND last_death > pg_catalog.statement_timestamp() - interval '1 hour'";
 
-void drop_finished_jobs(QueueFacts* facts, const std::string& kind, std::vector<CrashLoop>& loops) {
-  if (facts == nullptr) return;
-  std::vector<std::string> ids;
-  ids.reserve(loops.size());
-  for (const CrashLoop& loop : loops) ids.push_back(loop.id);
-  if (const auto unfinished = facts->unfinished(kind, ids)) {
-    std::erase_if(loops, [&](const CrashLoop& loop) { return !unfinished->contains(loop.id); });
-  }
-}
-
-std::vector<CrashLoop> select_crash_loops(Connection& connection, QueueFacts* facts,
-                                          const Parameter& kind, const Parameter& id) {
-  if (!can_read_history(connection)) return {};
-  const std::string statement = fmt::format(
-      "SELECT kind, id, deaths, {} FROM ({}) AS jobs"
-      " WHERE {} AND ($1::text IS NULL OR kind = $1::text AND id = $2::text)"
-      " ORDER BY deaths DESC, last_death DESC, id",
-      age_of("last_death"), recent_deaths_query, crash_loop_condition);
-  std::map<std::string, std::vector<CrashLoop>> by_kind;
-  for (const Row& row : fetch(connection, statement, {kind, id})) {
-    by_kind[row[0]].push_back({row[0], row[1], row.number(2), row.age(3)});
-  }
-  std::vector<CrashLoop> worst;
-  for (auto& [name, loops] : by_kind) {
-    drop_finished_jobs(facts, name, loops);
-    if (!loops.empty()) worst.emplace_back(loops.front()).jobs = std::ssize(loops);
-  }
-  return worst;
-}
-
 }  // namespace
 
 bool can_read_history(Connection& connection) {
@@ -53,15 +22,38 @@ bool can_read_history(Connection& connection) {
       .flag(0);
 }
 
-std::vector<CrashLoop> read_crash_loops(Connection& connection, QueueFacts* facts) {
-  return select_crash_loops(connection, facts, std::nullopt, std::nullopt);
+std::string recent_deaths_query(const std::string& history) {
+  return presets::fill_script(recent_deaths_template, {{"history", history}});
+}
+
+std::string crash_loops_query(const std::string& history) {
+  return fmt::format(
+      "SELECT kind, id, deaths, {} FROM ({}) AS jobs WHERE {}"
+      " ORDER BY deaths DESC, last_death DESC, id",
+      age_of("last_death"), recent_deaths_query(history), crash_loop_condition);
+}
+
+std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts) {
+  if (rows.empty()) return std::nullopt;
+  std::vector<std::string> ids;
+  ids.reserve(rows.size());
+  for (const Row& row : rows) ids.push_back(row[1]);
+  const auto unfinished = facts != nullptr ? facts->unfinished(rows[0][0], ids) : std::nullopt;
+  std::optional<CrashLoop> worst;
+  for (const Row& row : rows) {
+    if (unfinished && !unfinished->contains(row[1])) continue;
+    if (!worst) worst = CrashLoop{row[0], row[1], row.number(2), row.age(3), 0};
+    ++worst->jobs;
+  }
+  return worst;
 }
 
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
                                          const std::string& id) {
-  std::vector<CrashLoop> loops = select_crash_loops(connection, queue_facts(), kind, id);
-  if (loops.empty()) return std::nullopt;
-  return std::move(loops.front());
+  if (!can_read_history(connection)) return std::nullopt;
+  const std::string statement = "SELECT * FROM (" + crash_loops_query("ql3.history") +
+                                ") AS loops WHERE kind = $1::text AND id = $2::text";
+  return worst_crash_loop(fetch(connection, statement, {kind, id}), queue_facts());
 }
 
 std::string deaths_text(const CrashLoop& loop) {

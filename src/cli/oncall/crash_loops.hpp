@@ -5,18 +5,20 @@
 
 namespace ql3::cli::oncall {
 
-// A query with the columns kind, id, deaths and last_death for the last day. It reads only recent
+// A query on @history@ for kind, id, deaths and last_death in the last day. It reads only recent
 // history, so its cost does not grow. A requeue by an operator is not a death, and ql3 watch can
 // conclude one attempt several times.
-inline constexpr const char* recent_deaths_query = R"sql(
+inline constexpr const char* recent_deaths_template = R"sql(
   SELECT kind, id, pg_catalog.count(*) AS deaths, pg_catalog.max(judged_at) AS last_death
     FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at
             FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at
-                    FROM ql3.history LIMIT 10000) AS recent
+                    FROM @history@ LIMIT 10000) AS recent
            WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
              AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
            GROUP BY kind, id, run_id, lost_at) AS attempts
    GROUP BY kind, id)sql";
+
+std::string recent_deaths_query(const std::string& history = "ql3.history");
 
 class QueueFacts;
 
@@ -30,9 +32,11 @@ struct CrashLoop {
 
 bool can_read_history(Connection& connection);
 
-// The job with the most deaths of each kind that has a crash loop. Both return nothing to a role
-// that cannot read the history. With `facts`, jobs that have ended are left out.
-std::vector<CrashLoop> read_crash_loops(Connection& connection, QueueFacts* facts);
+// A query for the crash loops in a relation that has the columns of ql3.history, newest first.
+std::string crash_loops_query(const std::string& history);
+// The job with the most deaths among those of that query's rows that have not ended.
+std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts);
+// Nothing for a role that cannot read the history.
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
                                          const std::string& id);
 

@@ -83,6 +83,10 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
     }
     jobs.push_back({filter.kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5),
                     row[6], row[7], row.number(8), row.flag(9), row[10]});
+    // Its process may have ended, but only a stop of the worker makes that certain.
+    if (row[1] == "unknown" && worker->second.facts.incarnation_state == "child_missing") {
+      jobs.back().needs_force = jobs.back().has_live_holder = true;
+    }
     if (jobs.size() == filter.limit) break;
   }
   if (!filter.with_details) return jobs;
@@ -149,8 +153,11 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";
   }
-  std::string fate = "It awaits its next attempt or has ended";
   QueueFacts* const facts = queue_facts();
+  if (facts != nullptr && facts->was_failed(kind, id)) {
+    return fmt::format("Job {} was not requeued, but failed {}.", id, *last);
+  }
+  std::string fate = "It awaits its next attempt or has ended";
   if (const auto left = facts != nullptr ? facts->unfinished(kind, {&id, 1}) : std::nullopt) {
     fate = left->empty() ? "It has since finished, failed or been removed"
                          : "It awaits its next attempt";
@@ -173,7 +180,7 @@ std::optional<Suggestion> stop_suggestion(const Job& job) {
 std::vector<Suggestion> suggestions_for(const Job& job) {
   std::vector<Suggestion> all;
   if (const auto stop = stop_suggestion(job)) all.push_back(*stop);
-  if (job.state == "alive") return all;
+  if (job.state == "alive" || (job.has_live_holder && job.state != "parked")) return all;
   if (job.state == "parked") {
     all.push_back({"To have it checked again",
                    "release",

@@ -46,8 +46,9 @@ struct Job {
   bool may_be_older = false;  // `age` counts only from the setup
   std::string own_worker = {};
   Seconds heartbeat_age = {};
+  bool has_live_holder = false;
 
-  bool was_alive() const { return needs_force && check_age; }
+  bool was_alive() const { return has_live_holder || (needs_force && check_age); }
 };
 
 struct JobFilter {

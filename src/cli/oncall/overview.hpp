@@ -1,4 +1,4 @@
-// The counts and problems that status, top and the web page show.
+// The jobs of each kind, by state and worker. src/cli/findings decides what needs attention.
 #pragma once
 
 #include <map>
@@ -8,21 +8,35 @@
 
 namespace ql3::cli::oncall {
 
-class QueueFacts;
+// The jobs of one worker that are in the same state for the same reason.
+struct JobGroup {
+  std::string state;
+  WorkerLabel worker;
+  std::string reason;
+  std::int64_t jobs = 0;
+  std::string id;  // of one of them
+  Seconds check_age;
+  Seconds silent_for;  // since the last renewal of its wrapper, if that is overdue
+};
 
 struct KindCounts {
   std::map<std::string, std::int64_t> jobs;  // has every one of job_states
-  Seconds oldest_check;                      // among live jobs
+  std::vector<JobGroup> groups;
+  Seconds oldest_check;  // among live jobs
   std::int64_t tagged = 0;
   std::int64_t untagged = 0;
-  std::int64_t unmirrored = 0;  // in neither of the two counts above
+  std::int64_t unmirrored = 0;  // in no group, and in neither of the two counts above
   bool supervised = false;
-  bool paused = false;
-  bool unreadable = false;
+  std::optional<std::string> paused;      // the reason
+  std::optional<std::string> unreadable;  // the error
   bool capped = false;
   bool hides_ages = false;       // an old watcher reports none for healthy jobs
+  bool awaits_probe = false;     // no watcher has published a result of its custom probe
   std::vector<Job> oldest = {};  // oldest first
   std::optional<inspect::WaitingGroup> waiting = {};  // nothing if it is not known
+
+  // The row begins with state, worker, reason, jobs, an ID, the check's age, and the Unix time.
+  void add_group(const Row& row);
 
   // Nothing if it is not known, and 0 without jobs.
   Seconds oldest_age() const;
@@ -31,47 +45,14 @@ struct KindCounts {
   std::string count_text(const std::string& state) const;
 };
 
-// Something that needs attention.
-struct Problem {
-  enum class Scope { system, jobs, dispatch };
-
-  Scope scope;
-  std::string kind;
-  std::string state;
-  std::string title;
-  std::string reason;
-  Suggestion next;
-  std::string id = {};  // a dispatch attempt, or one of the jobs
-  std::string host = {};
-  std::int64_t count = 1;
-  Seconds check_age = {};
-  std::string example = {};               // that job, with its type and age
-  std::string advice = {};                // from its source
-  Seconds silent_for = {};                // since the last renewal of the jobs' wrappers
-  std::optional<Suggestion> remedy = {};  // for jobs that will not recover by themselves
-};
-
 struct Overview {
   std::map<std::string, KindCounts> kinds;
-  std::vector<Problem> problems;
-  bool more_problems = false;
+  bool is_partial = false;  // not every job or dispatch was read
   bool sees_dispatches = false;
   std::vector<std::string> notes;
-
-  // "3 items need attention", or else what was checked.
-  std::string headline() const;
 };
 
-struct OverviewOptions {
-  std::size_t oldest_jobs = 5;  // of each kind
-  Seconds max_age = {};         // an older job needs attention
-  QueueFacts* facts = nullptr;  // instead of those of the command
-  bool counts_waiting = false;
-  Seconds max_wait = {};
-};
-
-Overview read_overview(Connection& connection, const OverviewOptions& options = {});
-// Only the counts and the oldest jobs.
-Overview read_job_overview(Connection& connection, std::size_t oldest_jobs = 1);
+// With the `oldest_jobs` of each kind.
+Overview read_overview(Connection& connection, std::size_t oldest_jobs);
 
 }  // namespace ql3::cli::oncall

@@ -26,13 +26,16 @@ class Row {
   int row_;
 };
 
-inline std::vector<Row> fetch(Connection& connection, const std::string& statement,
-                              const std::vector<Parameter>& parameters = {}) {
-  const Result result = connection.query(statement.c_str(), parameters, statement_limit);
+inline std::vector<Row> rows_of(const Result& result) {
   std::vector<Row> rows;
   rows.reserve(result.rows());
   for (int row = 0; row < result.rows(); ++row) rows.emplace_back(result, row);
   return rows;
+}
+
+inline std::vector<Row> fetch(Connection& connection, const std::string& statement,
+                              const std::vector<Parameter>& parameters = {}) {
+  return rows_of(connection.query(statement.c_str(), parameters, statement_limit));
 }
 
 // SQL for the whole seconds since a time; NULL if that is infinite.

@@ -1,14 +1,15 @@
 // Adds to the on-call screens what only the queue's own tables tell. Those screens must work while
-// that database is down or closed to the role, so nothing here throws StoreError.
+// that database is down or closed to the role, so only read() throws StoreError.
 #pragma once
 
-#include <map>
+#include <functional>
 #include <mutex>
 #include <set>
 #include <span>
 
 #include "cli/inspect/reader.hpp"
-#include "cli/oncall/overview.hpp"
+#include "cli/oncall/jobs.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -17,36 +18,33 @@ class QueueFacts {
  public:
   explicit QueueFacts(ConnectionOptions options);
 
-  // Counts the waiting jobs of each kind. With `max_wait`, it also adds problems.
-  void add_waiting(Overview& overview, Seconds max_wait);
+  const ConnectionOptions& options() const { return options_; }
 
-  // Adds a note for each worker that forks, unless its jobs name their processes.
-  void add_forking_workers(Overview& overview);
+  // Lends the reader. After a failed connection, it repeats that error for some seconds.
+  void read(const std::function<void(inspect::QueueReader&)>& use);
 
-  // Corrects the ages, and adds the queue's own worker and heartbeat. The jobs are of one kind.
+  // Corrects the ages, adds the queue's own worker and heartbeat, and requires --force for a job
+  // with a live holder. The jobs are of one kind.
   void add_to(std::span<Job> jobs);
 
   // Those of the jobs that are running or will run again. Nothing if that is not known.
   std::optional<std::set<std::string>> unfinished(const std::string& kind,
                                                   std::span<const std::string> ids);
 
+  // Whether ql3 failed the job at its latest death, instead of requeueing it.
+  bool was_failed(const std::string& kind, const std::string& id);
+
   // Frees the connection until the next call.
   void disconnect();
 
  private:
-  struct Counted {
-    inspect::Waiting waiting;
-    Clock::Time expires;
-  };
+  // Calls `use` with the kind's queue, unless it is a custom source. Returns false if that failed.
+  bool with_queue(const std::string& kind, const std::function<void(const presets::Queue&)>& use);
 
-  // Calls `read` with the kind's queue, unless it is a custom source. Returns why that failed.
-  template <typename Read>
-  std::string with_queue(const std::string& kind, Read read);
-
-  std::mutex mutex_;
+  const ConnectionOptions options_;
+  std::recursive_mutex mutex_;
   inspect::QueueReader reader_;
-  std::map<std::string, Counted> counted_;
-  std::string outage_;
+  std::optional<StoreError> outage_;
   Clock::Time outage_expires_;
 };
 

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <memory>
 #include <string_view>
 
 #include <fmt/format.h>
+#include <libpq-fe.h>
 
 #include "cli/log.hpp"
+#include "client/input/connection_string.hpp"
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
@@ -25,6 +28,28 @@ bool libpq_environment_selects_database() {
   const auto names = {"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGUSER", "PGSERVICE"};
   return std::any_of(names.begin(), names.end(),
                      [](const char* name) { return !database_variable(name).empty(); });
+}
+
+// Whether the URL names a server or a database other than that of libpq's variables and defaults.
+bool differs_from_default(const std::string& url) {
+  using Settings = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+  std::string dsn;
+  try {
+    dsn = input::to_libpq_dsn(url, input::UnknownParameters::ignore);
+  } catch (const StoreError&) {
+    return false;  // it is no URL of a database
+  }
+  const Settings named(PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
+  const Settings defaults(PQconndefaults(), PQconninfoFree);
+  for (std::size_t at = 0; named && defaults && named.get()[at].keyword != nullptr; ++at) {
+    const std::string_view keyword = named.get()[at].keyword;
+    const char* const value = named.get()[at].val;
+    const char* const usual = defaults.get()[at].val;
+    if (value == nullptr || (keyword != "host" && keyword != "port" && keyword != "dbname"))
+      continue;
+    if (usual == nullptr || std::string_view(usual) != value) return true;
+  }
+  return false;
 }
 
 // Recovery commands change dispatches when they work on the built-in kind "dispatch".
@@ -66,11 +91,23 @@ void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
   const std::string url = database_variable("DATABASE_URL");
   CLI::Option* const dsn = command.get_option_no_throw("--dsn");
   if (url.empty() || dsn == nullptr || dsn->count() > 0) return;
+  const CLI::Option* const operand = command.get_option_no_throw("URL");
+  if (use == DatabaseUrl::preferred && (operand == nullptr || operand->count() == 0) &&
+      libpq_environment_selects_database() && differs_from_default(url)) {
+    log::info(
+        "using DATABASE_URL, and not libpq's variables such as PGHOST; QL3_DSN overrides both");
+  }
   if (use != DatabaseUrl::fallback && use != DatabaseUrl::fallback_for_jobs) return;
   if (use == DatabaseUrl::fallback_for_jobs && changes_dispatch_kind(command)) return;
-  if (libpq_environment_selects_database()) return;
-  const std::string failure = default_connection_failure();
-  if (failure.empty()) return;
+  const std::string failure =
+      libpq_environment_selects_database() ? "" : default_connection_failure();
+  if (failure.empty()) {
+    if (!differs_from_default(url)) return;
+    log::warn(
+        "using libpq's default database, and not DATABASE_URL as ql3 watch and ql3 doctor "
+        "do; QL3_DSN overrides both");
+    return;
+  }
   log::warn("using DATABASE_URL, because QL3_DSN is not set and libpq's default failed ({})",
             failure);
   dsn->add_result(url);

@@ -78,6 +78,8 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   add_sql_option(app, "--waiting", "CONDITION", table.waiting,
                  "true while a job waits for a worker; lets ql3 report jobs that are not fetched");
   add_sql_option(app, "--due", "COLUMN", table.due, "the time from which a waiting job may run");
+  add_sql_option(app, "--queue-column", "COLUMN", table.queue,
+                 "names a job's queue or task, so that one without a worker is reported");
   add_sql_option(app, "--ignore-columns", "A,B", table.ignore_columns,
                  "columns of a running job that other processes may change without taking it over");
   app.add_flag_callback(

@@ -28,6 +28,7 @@ struct TableRequest {
   std::optional<std::string> waiting;
   std::optional<std::string> due;
   std::optional<std::string> pid;
+  std::optional<std::string> queue;
 
   bool operator==(const TableRequest&) const = default;
 };

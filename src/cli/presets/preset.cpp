@@ -97,7 +97,8 @@ TableOptions parse_declaration(const std::string& header) {
           .type = header_text(header, "Type"),
           .ignore_columns = header_text(header, "Ignore-columns"),
           .inserter_runs = header_text(header, "Inserter-runs") == "yes",
-          .pid = header_text(header, "Pid")};
+          .pid = header_text(header, "Pid"),
+          .queue = header_text(header, "Queue")};
 }
 
 void parse_preset_header(const std::string& header, Preset& preset) {

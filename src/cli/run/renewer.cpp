@@ -43,7 +43,14 @@ void Renewer::run(const std::stop_token& stop) {
       lease_.finish_attempt({});
       const bool kept_session = tag_check_.keeps_session();
       const int breaks = registry_.breaks();
+      const bool had_tag = tag_check_.has_arrived();
       duties_.run(is_pooled_);
+      if (will_freeze_ && !had_tag && tag_check_.has_arrived()) {
+        log::info(
+            "the worker runs under the lease, so it is frozen after {} without the database; "
+            "--presume-dead 60s avoids that",
+            to_text(launch_.lease));
+      }
       if (registry_.breaks() == breaks) pool_watch_.report(true);
       next = tag_check_.keeps_session() == kept_session ? next_round(began) : began;
     }

@@ -4,7 +4,6 @@
 #include <system_error>
 
 #include "cli/log.hpp"
-#include "cli/oncall/overview.hpp"
 
 namespace ql3::cli {
 
@@ -24,7 +23,8 @@ enum JobGauge {
   gauge_max,
   gauge_oldest,
   gauge_waiting,
-  gauge_wait
+  gauge_wait,
+  gauge_findings
 };
 
 // In the order of JobGauge. docs/monitoring/queries.yaml uses the same names.
@@ -39,7 +39,8 @@ std::vector<prometheus::MetricFamily> empty_job_gauges() {
       {"ql3_recovery_max_seconds", "Longest time from worker loss to requeue", gauge, {}},
       {"ql3_source_oldest_job_seconds", "Age of the oldest running job; 0 without jobs", gauge, {}},
       {"ql3_source_waiting_jobs", "Due jobs that no worker has taken", gauge, {}},
-      {"ql3_source_oldest_wait_seconds", "Wait of the oldest due job; 0 without one", gauge, {}}};
+      {"ql3_source_oldest_wait_seconds", "Wait of the oldest due job; 0 without one", gauge, {}},
+      {"ql3_findings", "Failures and warnings of ql3 doctor, by check", gauge, {}}};
 }
 
 using JobGaugeLabels = std::vector<prometheus::ClientMetric::Label>;
@@ -52,13 +53,20 @@ void add_gauge_sample(prometheus::MetricFamily& family, const JobGaugeLabels& la
 }
 
 std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
-                                                      oncall::QueueFacts& facts,
+                                                      const findings::Report& report,
                                                       const std::string& cell) {
   std::vector<prometheus::MetricFamily> gauges = empty_job_gauges();
-  oncall::Overview overview = oncall::read_job_overview(connection);
-  facts.add_waiting(overview, std::nullopt);
-  for (auto& [kind, counts] : overview.kinds) facts.add_to(counts.oldest);
-  facts.disconnect();
+  const oncall::Overview& overview = report.overview;
+  std::map<std::array<std::string, 3>, int> found;
+  for (const findings::Finding& each : report.findings) {
+    if (each.severity == findings::Severity::ok || each.is_advisory) continue;
+    ++found[{each.kind, each.check, name_of(each.severity)}];
+  }
+  for (const auto& [key, count] : found) {
+    add_gauge_sample(gauges[gauge_findings],
+                     {{"cell", cell}, {"kind", key[0]}, {"check", key[1]}, {"level", key[2]}},
+                     count);
+  }
   bool all_readable = true;
   for (const auto& [kind, counts] : overview.kinds) {
     for (const oncall::Row& row : oncall::fetch(
@@ -97,7 +105,7 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
 }  // namespace
 
 JobMetrics::JobMetrics(const std::vector<std::string>& dsns,
-                       const std::vector<std::string>& queue_dsns) {
+                       const std::vector<std::string>& queue_dsns, std::int64_t max_wait) {
   for (const std::string& dsn : dsns) {
     ConnectionOptions options;
     options.dsn = dsn;
@@ -105,17 +113,18 @@ JobMetrics::JobMetrics(const std::vector<std::string>& dsns,
     ConnectionOptions queue = options;
     queue.dsn = queue_dsns.at(databases_.size());
     databases_.emplace_back(std::to_string(databases_.size() + 1), std::move(options),
-                            std::move(queue));
+                            std::move(queue), max_wait);
   }
 }
 
 JobMetrics::Reading JobMetrics::Database::read() {
   Reading reading;
   try {
-    reading.families = read_job_gauges(connection, facts, cell);
+    reading.families = read_job_gauges(connection, examiner.examine(&connection), cell);
   } catch (const std::exception& error) {
     reading.failure = error.what();
   }
+  facts.disconnect();
   reading.ended = Timer::now();
   return reading;
 }

@@ -1,4 +1,4 @@
-// The metrics that come from the database: jobs by state and time to recovery.
+// The metrics that come from the database: findings, jobs by state, and time to recovery.
 #pragma once
 
 #include <chrono>
@@ -10,7 +10,7 @@
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
 
-#include "cli/oncall/queue_facts.hpp"
+#include "cli/findings/examiner.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli {
@@ -20,7 +20,8 @@ namespace ql3::cli {
 // Thread rule: one thread at a time.
 class JobMetrics final : public prometheus::Collectable {
  public:
-  JobMetrics(const std::vector<std::string>& dsns, const std::vector<std::string>& queue_dsns);
+  JobMetrics(const std::vector<std::string>& dsns, const std::vector<std::string>& queue_dsns,
+             std::int64_t max_wait);
 
   std::vector<prometheus::MetricFamily> Collect() const override;
 
@@ -37,8 +38,12 @@ class JobMetrics final : public prometheus::Collectable {
   };
 
   struct Database {
-    Database(std::string number, ConnectionOptions control, ConnectionOptions queue)
-        : cell(std::move(number)), connection(std::move(control)), facts(std::move(queue)) {}
+    Database(std::string number, ConnectionOptions control, ConnectionOptions queue,
+             std::int64_t max_wait)
+        : cell(std::move(number)),
+          connection(std::move(control)),
+          facts(std::move(queue)),
+          examiner(facts, {.max_wait = max_wait}) {}
 
     Reading read();
     void take_reading(Timer::time_point deadline);
@@ -46,6 +51,7 @@ class JobMetrics final : public prometheus::Collectable {
     const std::string cell;
     Connection connection;
     oncall::QueueFacts facts;
+    findings::Examiner examiner;
     Reading latest;
     Timer::time_point started;
     std::future<Reading> pending;

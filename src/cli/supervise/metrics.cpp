@@ -61,8 +61,8 @@ struct Metrics::Registered {
 };
 
 Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns,
-                 const std::vector<std::string>& queue_dsns)
-    : jobs_(std::make_shared<JobMetrics>(dsns, queue_dsns)) {
+                 const std::vector<std::string>& queue_dsns, std::int64_t max_wait)
+    : jobs_(std::make_shared<JobMetrics>(dsns, queue_dsns, max_wait)) {
   try {
     registered_ = std::make_unique<Registered>(address);
   } catch (const std::exception&) {

@@ -18,7 +18,7 @@ class Metrics {
  public:
   // std::invalid_argument when it cannot listen there.
   Metrics(const std::string& address, const std::vector<std::string>& dsns,
-          const std::vector<std::string>& queue_dsns);
+          const std::vector<std::string>& queue_dsns, std::int64_t max_wait);
   ~Metrics();
   Metrics(const Metrics&) = delete;
   Metrics& operator=(const Metrics&) = delete;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/findings/examiner.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -91,7 +92,7 @@ void add_job_states(Connection& connection, TopSnapshot& seen) {
   for (TopRow& row : seen.rows) {
     if (row.state == "manual") row.label = "parked";
   }
-  for (const auto& [kind, counts] : seen.overview.kinds) {
+  for (const auto& [kind, counts] : seen.report.overview.kinds) {
     for (const oncall::Job& job : counts.oldest) {
       if (job.state == "alive") add_healthy_row(seen.rows, job);
     }
@@ -149,7 +150,8 @@ TopSnapshot read_snapshot(Connection& connection) {
     if (++read[one.state] == rows_max) seen.more = true;
     seen.rows.push_back(std::move(one));
   }
-  seen.overview = oncall::read_overview(connection, {.oldest_jobs = top_oldest_jobs});
+  static findings::Examiner examiner(*oncall::queue_facts(), {.oldest_jobs = top_oldest_jobs});
+  seen.report = examiner.examine(&connection);
   add_job_states(connection, seen);
   return seen;
 }

@@ -124,11 +124,13 @@ std::vector<TopLine> TopModel::head(int width) const {
                   order_words[static_cast<std::size_t>(order_)], reversed_ ? ", reversed" : "",
                   filter_.empty() ? "" : fmt::format(", with \"{}\"", filter_)),
       TopLine::Look::plain);
-  say(counts_line(snapshot_.overview), TopLine::Look::plain);
+  say(counts_line(snapshot_.report.overview), TopLine::Look::plain);
   bool has_remedy = false;
-  for (const oncall::Problem& problem : snapshot_.overview.problems) {
-    if (problem.state == "crash_loop")
-      say(problem.title + ": " + problem.reason, TopLine::Look::alarm);
+  int untitled = 0;
+  for (const findings::Finding& problem : snapshot_.report.attention()) {
+    // The counts and the rows show the others.
+    if (problem.check == "crash_loop" || (problem.title.empty() && ++untitled <= 2))
+      say(problem.heading() + ": " + problem.text, TopLine::Look::alarm);
     // One line for the first host, because the rows need the room.
     if (problem.remedy && !std::exchange(has_remedy, true))
       say(problem.title + ": ql3 status shows how to requeue them", TopLine::Look::alarm);
@@ -139,7 +141,7 @@ std::vector<TopLine> TopModel::head(int width) const {
     say(fmt::format("DATABASE LOST, showing data from {}: {}", snapshot_.at, lost_),
         TopLine::Look::alarm);
   }
-  say(title_line(columns_at(width, snapshot_.overview)), TopLine::Look::head);
+  say(title_line(columns_at(width, snapshot_.report.overview)), TopLine::Look::head);
   return lines;
 }
 
@@ -166,7 +168,7 @@ std::vector<TopLine> TopModel::lines(int width, int height) {
       std::max(1, height - static_cast<int>(lines.size()) - 1 - (has_pane ? reason_pane_lines : 0));
   page_ = static_cast<std::size_t>(room);
   const std::vector<const TopRow*> all = rows();
-  const std::vector<Column> shown = columns_at(width, snapshot_.overview);
+  const std::vector<Column> shown = columns_at(width, snapshot_.report.overview);
   if (selected_ < first_) first_ = selected_;
   if (selected_ >= first_ + page_) first_ = selected_ - page_ + 1;
   if (first_ > 0 && first_ + page_ > all.size())
@@ -192,7 +194,7 @@ std::vector<std::string> TopModel::plain_lines() const {
   for (const TopLine& each : head(any_width)) lines.push_back(each.text);
   for (const TopRow* const row : rows())
     lines.push_back(
-        in_columns(line_of(*row, columns_at(any_width, snapshot_.overview)), any_width));
+        in_columns(line_of(*row, columns_at(any_width, snapshot_.report.overview)), any_width));
   for (std::string& each : lines) each.erase(each.find_last_not_of(' ') + 1);
   return lines;
 }

@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/oncall/overview.hpp"
+#include "cli/findings/finding.hpp"
 
 namespace ql3::cli {
 
@@ -56,7 +56,7 @@ struct TopSnapshot {
   std::vector<TopRow> rows;
   std::vector<TopCount> counts;
   std::vector<std::string> halted;
-  oncall::Overview overview = {};
+  findings::Report report = {};
 };
 
 nlohmann::ordered_json to_json(const TopSnapshot& snapshot);

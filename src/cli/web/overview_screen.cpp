@@ -1,5 +1,6 @@
-#include "cli/oncall/overview.hpp"
-#include "cli/oncall/waiting_text.hpp"
+#include <algorithm>
+
+#include "cli/findings/waiting.hpp"
 #include "cli/web/values.hpp"
 #include "core/utf8.hpp"
 
@@ -9,26 +10,30 @@ namespace {
 
 constexpr std::size_t problems_shown_max = 200;
 
-std::string problem_link(const oncall::Problem& problem) {
+std::string problem_link(const findings::Finding& problem) {
   if (problem.kind == "dispatch") return link_to("/dispatch", {{"attempt", problem.id}});
-  if (problem.count == 1 || problem.state == "crash_loop")
+  if (problem.count == 1 || problem.check == "crash_loop")
     return job_link(problem.kind, problem.id);
-  const std::string search(problem.host.empty() ? cut_text(problem.reason, 255) : "");
+  const std::string search(problem.host.empty() ? cut_text(problem.text, 255) : "");
   return link_to(
       "/jobs",
       {{"kind", problem.kind}, {"state", problem.state}, {"host", problem.host}, {"q", search}});
 }
 
-Values problem_values(const oncall::Problem& problem, const std::string& dsn) {
-  return {{"title", problem.title},
-          {"state", problem.state == "crash_loop" ? "crash loop" : problem.state},
-          {"reason", problem.reason},
+Values problem_values(const findings::Finding& problem, const std::string& dsn) {
+  std::string state = problem.status_name();
+  std::ranges::replace(state, '_', ' ');
+  return {{"title", problem.heading()},
+          {"state", state},
+          {"level", name_of(problem.severity)},
+          {"reason", problem.text},
           {"example", problem.example},
           {"advice", problem.advice},
           {"link", problem_link(problem)},
-          {"command", command_line(problem.next, dsn)},
+          {"fix", problem.full_fix(dsn)},
+          {"has_fix", !problem.full_fix(dsn).empty()},
           {"has_remedy", problem.remedy.has_value()},
-          {"purpose", problem.remedy ? problem.remedy->purpose : ""},
+          {"purpose", problem.fix},
           {"remedy", problem.remedy ? command_line(*problem.remedy, dsn) : ""},
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
 }
@@ -51,44 +56,60 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
   }
   return {{"kind", kind},
           {"counts", cells},
-          {"waiting", counts.waiting ? oncall::waiting_text(*counts.waiting) : ""},
+          {"waiting", counts.waiting ? findings::waiting_text(*counts.waiting) : ""},
           {"has_waiting", counts.waiting.has_value()},
-          {"paused", counts.paused},
+          {"paused", counts.paused.has_value()},
           {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
 }
 
 // Only recent history is read, so the cost does not grow with it.
-ValueList latest_requeues(Connection& connection) {
+void add_latest_recoveries(Connection& connection, Values& values) {
   const std::string statement =
       "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
       oncall::age_of("judged_at") +
       " FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent"
       " WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
   ValueList requeues;
+  ValueList failures;
+  std::set<std::string> seen;
   for (const oncall::Row& row : oncall::fetch(connection, statement)) {
-    requeues.emplace_back(Values{{"name", row[0] + " " + row[1]},
-                                 {"link", job_link(row[0], row[1])},
-                                 {"reason", row[2]},
-                                 {"when", oncall::ago(row.age(3))}});
+    const std::string name = row[0] + " " + row[1];
+    const bool is_latest = seen.insert(name).second;
+    (is_latest && oncall::queue_facts()->was_failed(row[0], row[1]) ? failures : requeues)
+        .emplace_back(Values{{"name", name},
+                             {"link", job_link(row[0], row[1])},
+                             {"reason", row[2]},
+                             {"when", oncall::ago(row.age(3))}});
   }
-  return requeues;
+  values.insert(
+      {{"requeues", requeues}, {"failures", failures}, {"has_failures", !failures.empty()}});
 }
 
 }  // namespace
 
 Page overview_screen(const Visit& visit) {
-  const oncall::Overview overview =
-      oncall::read_overview(visit.connection, {.counts_waiting = true});
+  const findings::Report report = visit.examiner.examine(&visit.connection);
+  const oncall::Overview& overview = report.overview;
   ValueList notes(overview.notes.begin(), overview.notes.end());
   ValueList banners;
   ValueList problems;
-  for (const oncall::Problem& problem : overview.problems) {
-    if (problems.size() == problems_shown_max) {
+  ValueList others;
+  bool is_clear = true;
+  std::vector<findings::Finding> all = findings::condensed(report.findings);
+  std::ranges::stable_sort(all, std::ranges::greater(), [](const findings::Finding& each) {
+    return each.needs_attention() ? findings::Severity::fail : each.severity;
+  });
+  for (const findings::Finding& each : all) {
+    if (banners.size() + problems.size() + others.size() == problems_shown_max) {
       notes.emplace_back("The list of problems is capped; ql3 status --json has the rest.");
       break;
     }
-    ValueList& list = problem.scope == oncall::Problem::Scope::system ? banners : problems;
-    list.emplace_back(problem_values(problem, visit.dsn));
+    // The page has its own count of waiting jobs, and a database may serve only dispatches.
+    if (each.check == "no_queue" || (each.check == "waiting" && each.fix.empty())) continue;
+    is_clear &= !each.needs_attention() &&
+                (each.severity != findings::Severity::fail || each.check == "unreadable");
+    ValueList& list = each.id.empty() ? banners : problems;
+    (each.needs_attention() ? list : others).emplace_back(problem_values(each, visit.dsn));
   }
   ValueList kinds;
   ValueList oldest;
@@ -96,17 +117,18 @@ Page overview_screen(const Visit& visit) {
     kinds.emplace_back(kind_values(kind, counts));
     for (const oncall::Job& job : counts.oldest) oldest.emplace_back(values_of(job));
   }
-  return {"overview",
-          overview.headline(),
-          {{"banners", banners},
-           {"problems", problems},
-           {"clear", overview.problems.empty()},
-           {"kinds", kinds},
-           {"oldest", oldest},
-           {"has_oldest", !oldest.empty()},
-           {"notes", notes},
-           {"sees_dispatches", overview.sees_dispatches},
-           {"requeues", latest_requeues(visit.connection)}}};
+  Values values = {{"banners", banners},
+                   {"problems", problems},
+                   {"clear", is_clear},
+                   {"findings", others},
+                   {"has_findings", !others.empty()},
+                   {"kinds", kinds},
+                   {"oldest", oldest},
+                   {"has_oldest", !oldest.empty()},
+                   {"notes", notes},
+                   {"sees_dispatches", overview.sees_dispatches}};
+  add_latest_recoveries(visit.connection, values);
+  return {"overview", report.headline(), std::move(values)};
 }
 
 }  // namespace ql3::cli::web

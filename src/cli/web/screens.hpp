@@ -1,6 +1,7 @@
 // The screens of ql3 web. See docs/3-operate/web.md.
 #pragma once
 
+#include "cli/findings/examiner.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/web/page.hpp"
@@ -13,6 +14,7 @@ struct Visit {
   Connection& connection;
   const Fields& fields;
   const std::string& dsn;  // for suggested commands
+  findings::Examiner& examiner;
 };
 
 // Also finds a healthy job that ql3 watch has not mirrored.

@@ -65,7 +65,18 @@ Page database_error_page(const StoreError& error, const Request& request) {
 
 }  // namespace
 
-Site::Site(SiteOptions options) : options_(std::move(options)), protection_(options_.connection) {
+Site::Site(SiteOptions options)
+    : options_(std::move(options)),
+      examiner_(*oncall::queue_facts(),
+                {.max_wait = findings::default_max_wait, .oldest_jobs = 5, .covers_setup = true}) {
+  try {
+    oncall::queue_facts()->read([this](inspect::QueueReader& reader) {
+      database_ =
+          oncall::fetch(reader.connection(), "SELECT pg_catalog.current_database()").at(0)[0];
+    });
+  } catch (const StoreError&) {
+    // The page must start during an outage, which it then reports.
+  }
   options_.connection.read_write = false;
   Connection connection(options_.connection);
   oncall::fetch(connection, "SELECT FROM ql3.job_kinds");
@@ -102,18 +113,16 @@ Page Site::open_screen(const Request& request) {
     throw HttpError(409, "This server is a standby or read-only. Connect to the primary.");
   if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
 
-  Page page = route.screen({connection, request.fields, options_.dsn});
-  page.values.emplace("session",
-                      Values{{"role", watch::is_routed() ? session[5] : session[0]},
-                             {"database", watch::is_routed() ? protection_.database() : session[1]},
-                             {"read_at", session[2]}});
+  Page page = route.screen({connection, request.fields, options_.dsn, examiner_});
+  page.values.emplace("session", Values{{"role", watch::is_routed() ? session[5] : session[0]},
+                                        {"database", watch::is_routed() ? database_ : session[1]},
+                                        {"read_at", session[2]}});
   page.values.emplace("standby", standby);
   page.values.emplace("can_act", options_.allow_actions && is_operator && !standby);
   page.values.emplace("token", access_.form_token());
   if (request.path == "/") {
     const std::vector<std::string> checks = failed_checks(connection);
     page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
-    protection_.add_to(page);
   }
   return page;
 }

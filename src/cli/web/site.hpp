@@ -4,8 +4,9 @@
 #include <chrono>
 #include <mutex>
 
+#include "cli/findings/examiner.hpp"
 #include "cli/web/access.hpp"
-#include "cli/web/protection.hpp"
+#include "cli/web/page.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::web {
@@ -30,7 +31,8 @@ class Site {
 
   SiteOptions options_;
   Access access_;
-  Protection protection_;
+  findings::Examiner examiner_;
+  std::string database_ = "the queue's database";  // under ql3 watch
   std::mutex checks_mutex_;
   std::vector<std::string> failed_checks_;
   std::chrono::steady_clock::time_point checks_expire_;

@@ -81,8 +81,7 @@ class Exchange {
     set(CURLOPT_FOLLOWLOCATION, 0L);
     // "..", as a job's row may call its namespace, leads nowhere else.
     set(CURLOPT_PATH_AS_IS, 1L);
-    // Neither the environment's proxies nor .netrc.
-    set(CURLOPT_PROXY, "");
+    if (!request.uses_proxy) set(CURLOPT_PROXY, "");
     set(CURLOPT_NETRC, static_cast<long>(CURL_NETRC_IGNORED));
     set(CURLOPT_HTTPAUTH, static_cast<long>(CURLAUTH_BASIC));
     set(CURLOPT_SSL_VERIFYPEER, 1L);
@@ -115,6 +114,12 @@ class Exchange {
 
   std::string& answer() noexcept { return answer_; }
   std::time_t date() const noexcept { return date_; }
+
+  std::chrono::seconds retry_after() const {
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(easy_.get(), CURLINFO_RETRY_AFTER, &seconds);
+    return std::chrono::seconds(seconds);
+  }
 
   long status() const {
     long code = 0;
@@ -183,6 +188,7 @@ class Exchange {
       case CURLE_OK: break;
       case CURLE_OPERATION_TIMEDOUT: return late();
       case CURLE_COULDNT_RESOLVE_HOST: return "its host name cannot be resolved";
+      case CURLE_COULDNT_RESOLVE_PROXY: return "the proxy's host name cannot be resolved";
       case CURLE_COULDNT_CONNECT: return "it cannot be reached";
       case CURLE_PEER_FAILED_VERIFICATION: return "its certificate is not trusted";
       case CURLE_SSL_CACERT_BADFILE: return "the CA file cannot be used";
@@ -262,7 +268,7 @@ HttpAnswer fetch(const HttpRequest& request, const std::stop_token& stop) {
   const PipeSignalHeld quiet;
   Exchange one(request);
   std::string fault = one.run(stop);
-  return {std::move(one.answer()), std::move(fault), one.status(), one.date()};
+  return {std::move(one.answer()), std::move(fault), one.status(), one.date(), one.retry_after()};
 }
 
 }  // namespace ql3

@@ -24,6 +24,8 @@ struct HttpRequest {
   std::size_t answer_max;
   // Called with what has come so far of an answer with status 200, and may take it away.
   std::function<void(std::string&)> hear;
+  // Whether http_proxy, https_proxy, all_proxy and no_proxy apply.
+  bool uses_proxy = false;
 };
 
 struct HttpAnswer {
@@ -35,11 +37,13 @@ struct HttpAnswer {
   long status = 0;
   // The Date header in seconds since 1970, or -1.
   std::time_t date = -1;
+  // The Retry-After header, or 0.
+  std::chrono::seconds retry_after{};
 };
 
 // On a connection of its own. The server's certificate and name are always verified; redirects are
-// not followed, and nothing is taken from the environment or .netrc. Returns at once when `stop` is
-// requested, unless the system's resolver hangs.
+// not followed, and nothing else is taken from the environment or .netrc. Returns at once when
+// `stop` is requested, unless the system's resolver hangs.
 HttpAnswer fetch(const HttpRequest& request, const std::stop_token& stop);
 
 // "http" or "https"; empty when it is no such address with a host.

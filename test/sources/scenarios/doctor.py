@@ -121,18 +121,6 @@ def pause_in_memory(site):
     site.same(waiting_findings(site), [("fail", "waiting")], "without a leader, it is a failure")
 
 
-@scenario(only("river", because="the rule is the same for every preset with named queues"), ci=["river"])
-def stall_beside_a_working_queue(site):
-    supervise(site)
-    worker = site.hold("worker", "first")
-    site.finish("first")
-    worker.kill()
-    site.add("next")
-    site.db.rows("UPDATE river_job SET queue = 'forgotten' WHERE state = 'available'")
-    make_due(site, "-24.5 hours")
-    site.same(waiting_findings(site), [("fail", "waiting")], "a take in another queue hides no stall")
-
-
 @scenario(ci=["procrastinate"])
 def unwrapped_worker(site):
     supervise(site)

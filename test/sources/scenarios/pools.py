@@ -120,7 +120,7 @@ def limit_of_pools_is_stated(site):
     pool = start_pool(site, 2)
     for command in ("status", "doctor"):
         site.has(site.ql3(command, codes=(0,)), "the job of a child that dies may still be shown as alive", f"{command} states the limit")
-    site.has(site.ql3("status"), f":{pool.pid} runs child processes", "status names the worker")
+    site.has(site.ql3("status"), f"{site.incarnation(pool, 'host')}: runs child processes", "status names the worker")
 
 
 @scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))

@@ -13,12 +13,17 @@ COUNTS = {"alive": 300, "unchecked": 0, "unknown": 4, "dead": 0, "parked": 1}
 PARKED = "305"
 
 
-def scrape(log):
-    """The metrics of the supervisor that wrote this log, by name and state."""
+def scrape_text(log):
     connection = http.client.HTTPConnection("127.0.0.1", int(re.search(r"metrics on port (\d+)", log)[1]), timeout=60)
     connection.request("GET", "/metrics")
-    samples = re.findall(r'^(ql3_\w+)\{.*?(?:state="(\w+)")?\} (\S+)$', connection.getresponse().read().decode(), re.M)
+    text = connection.getresponse().read().decode()
     connection.close()
+    return text
+
+
+def scrape(log):
+    """The metrics of the supervisor that wrote this log, by name and state."""
+    samples = re.findall(r'^(ql3_\w+)\{.*?(?:state="(\w+)")?\} (\S+)$', scrape_text(log), re.M)
     return {f"{name} {state}".strip(): float(value) for name, state, value in samples}
 
 

@@ -124,6 +124,7 @@ nlohmann::json table_as_json(const JobTable& table) {
     stored["options"]["due"] = table.options.due;
   }
   if (!table.options.pid.empty()) stored["options"]["pid"] = table.options.pid;
+  if (!table.options.queue.empty()) stored["options"]["queue"] = table.options.queue;
   return stored;
 }
 
@@ -144,6 +145,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
     options.waiting = stored["job_table"]["options"].value("waiting", "");
     options.due = stored["job_table"]["options"].value("due", "");
     options.pid = stored["job_table"]["options"].value("pid", "");
+    options.queue = stored["job_table"]["options"].value("queue", "");
   }
   return settings;
 }

@@ -21,6 +21,7 @@ struct TableOptions {
   std::string waiting = {};
   std::string due = {};
   std::string pid = {};
+  std::string queue = {};
 
   bool operator==(const TableOptions&) const = default;
 };

@@ -187,6 +187,12 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
     return fmt::format("UPDATE {} SET {}\n     WHERE {} RETURNING * INTO job;", name,
                        sql_or(option, assignments, ""), is_wanted_row);
   };
+  // An empty name stands for the whole table.
+  const auto queue_name = [&](const char* row) -> std::string {
+    if (options.queue.empty()) return "''::pg_catalog.text";
+    return fmt::format("coalesce(nullif(pg_catalog.format('%s', {}{}), ''), '(none)')", row,
+                       sql_or("--queue-column", options.queue, ""));
+  };
   std::vector<std::string> key_names;
   key_names.reserve(table.key.size());
   for (const TableColumn& column : table.key) key_names.push_back(column.name);
@@ -221,6 +227,9 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
       {"then_statement", then_statement(options.then)},
       {"waiting", sql_or("--waiting", options.waiting, "false")},
       {"due", sql_or("--due", options.due, "NULL::timestamptz")},
+      {"has_queue", boolean(!options.queue.empty())},
+      {"queue:", queue_name("")},
+      {"queue:job", queue_name("job.")},
       {"has_pid", boolean(!options.pid.empty())},
       {"pid", sql_or("--pid", options.pid, "NULL")},
       {"type", sql_or("--type", options.type, "NULL")}};

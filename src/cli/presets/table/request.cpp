@@ -178,6 +178,7 @@ TableOptions merged_options(TableOptions options, const TableRequest& request) {
   options.waiting = request.waiting.value_or(options.waiting);
   options.due = request.due.value_or(options.due);
   options.pid = request.pid.value_or(options.pid);
+  options.queue = request.queue.value_or(options.queue);
   return options;
 }
 
@@ -203,6 +204,10 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   description.options = merged_options(description.options, request.table);
   choose_table_form(request, preset, description.options);
   queue.preset = preset_for_table(preset, queue.settings.kind, table.name, description.options);
+  // Earlier releases stored no such column for a library.
+  if (description.options.queue.empty() && preset != custom_table_preset && !request.table.queue) {
+    description.options.queue = queue.preset.declared.value_or(TableOptions()).queue;
+  }
   if (is_new) queue.settings.max_deaths = queue.preset.default_max_deaths;
   queue.schema = table.schema;
   queue.owner = table.owner;

@@ -149,6 +149,7 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   attempt("--pid", options.pid, planning_of("SELECT (@pid@)::pg_catalog.int4 FROM @table@"));
   attempt("--waiting", options.waiting, planning_of("SELECT FROM @table@ WHERE (@waiting@)"));
   attempt("--due", options.due, planning_of("SELECT FROM @table@ WHERE (@due@) <= now()"));
+  attempt("--queue-column", options.queue, planning_of("SELECT @queue:job@ FROM @table@ AS job"));
   const std::vector<SqlToken> then = split_sql("--then", options.then);
   const bool has_plan = !then.empty() && !then.front().is("notify");
   attempt("--then", options.then,
@@ -174,7 +175,7 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
         std::pair("--fail", options.fail), std::pair("--fail-when", options.fail_when),
         std::pair("--then", options.then), std::pair("--ignore-columns", options.ignore_columns),
         std::pair("--waiting", options.waiting), std::pair("--due", options.due),
-        std::pair("--pid", options.pid)}) {
+        std::pair("--pid", options.pid), std::pair("--queue-column", options.queue)}) {
     if (!value.empty()) text += fmt::format("  {} {}\n", option, value);
   }
   if (options.inserter_runs) text += "  --inserter-runs\n";

@@ -5,9 +5,8 @@
   {{#refresh}}<a href="/?still=1">Stop refreshing</a>{{/refresh}}
   {{^refresh}}<a href="/">Refresh every 5 s</a>{{/refresh}}
 </p>
-{{#failures}}<p class="banner" role="alert"><a href="#protection">{{.}}</a></p>{{/failures}}
 {{#banners}}
-<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}<pre>{{command}}</pre></div>
+<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#has_fix}}<pre>{{fix}}</pre>{{/has_fix}}</div>
 {{/banners}}
 {{#problems}}
 <a class="card item problem" href="{{link}}" data-state="{{state}}">
@@ -49,12 +48,12 @@
 
 {{#has_findings}}
 <h2 id="protection">Protection</h2>
-<p class="muted">If a worker died now, would its jobs come back? These are the findings of <code>ql3 doctor</code>.</p>
+<p class="muted">If a worker died now, would its jobs come back? These are the other findings of <code>ql3 doctor</code>.</p>
 <div class="card">
   {{#findings}}
   <div class="item finding">
     <span class="badge" data-state="{{level}}">{{level}}</span>
-    <div>{{#has_subject}}<b>{{subject}}</b> {{/has_subject}}{{text}}{{#fix}}<p>Fix: {{.}}</p>{{/fix}}</div>
+    <div><b>{{title}}</b> {{reason}}{{#has_fix}}<p>Fix: {{fix}}</p>{{/has_fix}}</div>
   </div>
   {{/findings}}
 </div>
@@ -80,6 +79,14 @@
   {{/requeues}}
   {{^requeues}}<p class="muted">None in recent history.</p>{{/requeues}}
 </div>
+{{#has_failures}}
+<h2>Jobs that failed with their worker</h2>
+<div class="card">
+  {{#failures}}
+  <div class="item"><a href="{{link}}">{{name}}</a><p>{{reason}}</p><small>{{when}}</small></div>
+  {{/failures}}
+</div>
+{{/has_failures}}
 {{#can_act}}{{#sees_dispatches}}
 <form class="bar actions" method="post" action="/confirm">
   <input type="hidden" name="token" value="{{token}}">

@@ -15,15 +15,21 @@ namespace {
 
 constexpr std::string_view presumed_dead_phrase = "is presumed dead";
 
+// The history outlasts the wrapper's row, so its summary has the host.
+struct PastWorker {
+  std::string tag;
+  std::string name;
+};
+
 // History keeps only the evidence of a conclusion, and `ql3 explain` shows its summary.
 ProbeAnswer incarnation_ended(const std::string& reason, nlohmann::json evidence) {
   evidence["summary"] = reason;
   return {Verdict::not_running, Why::none, reason, evidence.dump()};
 }
 
-ProbeAnswer observed_wrapper_exit(const std::string& tag, std::optional<int> status) {
-  nlohmann::json evidence = {{"incarnation", tag}, {"ended", "exited"}, {"observed", true}};
-  std::string reason = "ql3 run observed that worker " + tag + " exited";
+ProbeAnswer observed_wrapper_exit(const PastWorker& worker, std::optional<int> status) {
+  nlohmann::json evidence = {{"incarnation", worker.tag}, {"ended", "exited"}, {"observed", true}};
+  std::string reason = "ql3 run observed that worker " + worker.name + " exited";
   if (status && WIFSIGNALED(*status)) {
     evidence["signal"] = WTERMSIG(*status);
     reason += " on signal " + std::to_string(WTERMSIG(*status));
@@ -34,23 +40,26 @@ ProbeAnswer observed_wrapper_exit(const std::string& tag, std::optional<int> sta
   return incarnation_ended(reason, evidence);
 }
 
-ProbeAnswer observed_child_exit(const std::string& tag) {
+ProbeAnswer observed_child_exit(const PastWorker& worker) {
   return incarnation_ended(
-      "ql3 run observed that the job's process exited, while worker " + tag + " kept running",
-      {{"incarnation", tag}, {"ended", "child_exited"}, {"observed", true}});
+      "ql3 run observed that the job's process exited, while worker " + worker.name +
+          " kept running",
+      {{"incarnation", worker.tag}, {"ended", "child_exited"}, {"observed", true}});
 }
 
-ProbeAnswer inferred_lease_expiry(const std::string& tag) {
-  const nlohmann::json evidence = {{"incarnation", tag}, {"ended", "expired"}, {"observed", false}};
-  return incarnation_ended("the lease of worker " + tag +
+ProbeAnswer inferred_lease_expiry(const PastWorker& worker) {
+  const nlohmann::json evidence = {
+      {"incarnation", worker.tag}, {"ended", "expired"}, {"observed", false}};
+  return incarnation_ended("the lease of worker " + worker.name +
                                " expired; it is assumed to be dead or frozen, provided that its "
                                "kernel and clock kept running",
                            evidence);
 }
 
-ProbeAnswer presumed_death(const std::string& tag, const Silence& silence) {
-  nlohmann::json evidence = {{"incarnation", tag}, {"ended", "presumed"}, {"observed", false}};
-  std::string reason = fmt::format("worker {} {}", tag, presumed_dead_phrase);
+ProbeAnswer presumed_death(const PastWorker& worker, const Silence& silence) {
+  nlohmann::json evidence = {
+      {"incarnation", worker.tag}, {"ended", "presumed"}, {"observed", false}};
+  std::string reason = fmt::format("worker {} {}", worker.name, presumed_dead_phrase);
   if (silence.rule == "closed") {
     reason += fmt::format(R"( by the rule "closed": all its connections have been closed for {} s)",
                           silence.closed_for.count());
@@ -119,20 +128,22 @@ std::string_view presumption_rule(std::string_view note) {
 std::optional<Evidence> incarnation_evidence(const Worker& worker) {
   if (worker.incarnation.empty()) return std::nullopt;
   const std::string tag = ascii_text(clean_text(worker.incarnation, 100));
+  const std::string host = ascii_text(clean_text(worker.wrapper_host, 100));
+  const PastWorker past{tag, host.empty() ? tag : tag + " on " + host};
   const std::string& state = worker.incarnation_state;
   if (state == "exited") {
-    return Evidence{Sign::wrapper_exit, observed_wrapper_exit(tag, worker.incarnation_status)};
+    return Evidence{Sign::wrapper_exit, observed_wrapper_exit(past, worker.incarnation_status)};
   }
-  if (state == "child_exited") return Evidence{Sign::wrapper_exit, observed_child_exit(tag)};
+  if (state == "child_exited") return Evidence{Sign::wrapper_exit, observed_child_exit(past)};
   if (state == "child_missing") {
     return Evidence{Sign::child_missing,
                     no_answer("worker " + tag +
                               " is running, but its process that took this job may have ended; "
                               "ql3 requeue --stop-worker recovers the job safely")};
   }
-  if (state == "expired") return Evidence{Sign::lease_expired, inferred_lease_expiry(tag)};
+  if (state == "expired") return Evidence{Sign::lease_expired, inferred_lease_expiry(past)};
   if (state == "presumed")
-    return Evidence{Sign::presumed_dead, presumed_death(tag, worker.silence)};
+    return Evidence{Sign::presumed_dead, presumed_death(past, worker.silence)};
   if (state == "running") {
     return Evidence{Sign::lease_held,
                     {Verdict::running, Why::none, "ql3 run still reports for worker " + tag, {}}};

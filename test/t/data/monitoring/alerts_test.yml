@@ -180,3 +180,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, kind: job, state: unknown}
             exp_annotations: {summary: "jobs without a live worker are not being requeued", runbook: "docs/3-operate/alerts.md#ql3jobsstuck"}
+  - name: Ql3CheckFails
+    interval: 1m
+    input_series:
+      - {series: 'ql3_findings{kind="job",check="no_witness",level="warn"}', values: '1x20'}
+      - {series: 'ql3_findings{kind="job",check="no_wrapper",level="fail"}', values: '2x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Ql3CheckFails}
+      - eval_time: 6m
+        alertname: Ql3CheckFails
+        exp_alerts:
+          - exp_labels: {severity: page, kind: job, check: no_wrapper}
+            exp_annotations: {summary: "a check of ql3 doctor fails", runbook: "docs/3-operate/alerts.md#ql3checkfails"}

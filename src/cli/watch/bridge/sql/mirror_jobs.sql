@@ -101,6 +101,10 @@ DECLARE
   listing text;
   query text;
 BEGIN
+  IF is_private AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = 'ql3_retract') THEN
+    CREATE TRIGGER ql3_retract AFTER UPDATE OF verdict ON ql3_watch.jobs FOR EACH ROW
+      WHEN (OLD.verdict IS NOT NULL AND NEW.verdict IS NULL) EXECUTE FUNCTION ql3_cache.retract();
+  END IF;
   SELECT format('SELECT id, run_id, status, created_at, lost_at%s FROM ql3_watch.jobs'
                 ' WHERE kind = %2$L AND verdict IS NULL',
                 string_agg(format(CASE WHEN name = 'started_at' AND has_start_time

@@ -16,8 +16,9 @@ SELECT (SELECT coalesce(json_agg(report), '[]') FROM (
             -- The last results of stopped watchers still tell which workers were alive.
             FROM others WHERE running OR nth <= 3) AS report),
        (SELECT json_agg(h) FROM @home@.ql3_watch_history AS h
-         WHERE @has_cache@ AND kind = @kind@ AND supervisor IS DISTINCT FROM @watcher@
+         WHERE @has_cache@ AND kind = @kind@
            AND (entry > (SELECT first FROM entries) AND entry <= (SELECT last FROM entries)
+                AND supervisor IS DISTINCT FROM @watcher@
                 OR id = ANY (@requested@::text[]))),
        (SELECT last FROM entries),
        (SELECT coalesce(bool_and(results IS NULL), false) FROM others WHERE running),

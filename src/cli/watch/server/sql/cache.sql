@@ -70,6 +70,18 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_s
    ORDER BY e.entry
 $$;
 
+-- A claim is concluded here before the queue's database has the verdict. If the mirror gets the job
+-- back, that database has declined it, failed, or not answered, and the history must not show a
+-- requeue. One that did happen without an answer is loaded like another watcher's.
+CREATE FUNCTION ql3_cache.retract() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  UPDATE ql3.judgements SET result = 'stale'
+   WHERE (kind, id) = (OLD.kind COLLATE "C", OLD.id COLLATE "C") AND result = 'concluded' AND version >= 0
+     AND (run_id, lost_at) = (OLD.run_id COLLATE "C", OLD.lost_at);
+  RETURN NULL;
+END $$;
+
 -- Shows the results of other watchers' custom probes. Call it after load_reports(). A server that
 -- supervises checks each job itself and keeps its schedule: there, a current "running" only covers
 -- the note of a probe that cannot see the job's worker, as on a host with its own process table.

@@ -6,29 +6,34 @@
 #include <string>
 #include <vector>
 
+#include "cli/control/registration.hpp"
 #include "cli/oncall/jobs.hpp"
 
-namespace ql3::cli::doctor {
+namespace ql3::cli::findings {
 
 struct WorkerVerdict {
   oncall::WorkerLabel worker;
   bool is_verified = false;  // a probe knows whether it is alive
-  std::string reason;
 };
 
 struct Supervision {
   oncall::Seconds seen;  // the latest heartbeat of a watcher that has not stopped
-  bool is_paused = false;
+  std::optional<watch::SourceName> watched;  // unless the extension supervises it
   bool has_custom_probe = false;
   bool has_pod_probe = false;
-  std::string unreadable;
+  std::string notify_fault;     // why the latest message of --notify was not delivered
   std::set<std::string> hosts;  // short names of the hosts whose processes a probe sees
   std::vector<WorkerVerdict> verdicts;
 };
+
+enum class Sight : std::uint8_t { unseen, maybe, seen };
+
+// Whether a probe could tell that a worker of this name has died.
+Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker);
 
 // By kind, for every kind that is attached or registered. `obstacles` gets the reason for each
 // registry of ql3 watch that this login cannot read. Throws StoreError.
 std::map<std::string, Supervision> read_supervision(Connection& connection,
                                                     std::vector<std::string>& obstacles);
 
-}  // namespace ql3::cli::doctor
+}  // namespace ql3::cli::findings

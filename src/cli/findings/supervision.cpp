@@ -1,4 +1,4 @@
-#include "cli/doctor/supervision.hpp"
+#include "cli/findings/supervision.hpp"
 
 #include <algorithm>
 
@@ -10,7 +10,7 @@
 #include "client/store_error.hpp"
 #include "client/worker/names.hpp"
 
-namespace ql3::cli::doctor {
+namespace ql3::cli::findings {
 
 namespace {
 
@@ -21,17 +21,12 @@ using oncall::Row;
 void add_verdict(Supervision& supervision, const std::string& identity, const std::string& state,
                  const std::string& reason) {
   supervision.verdicts.push_back(
-      {oncall::label_worker(identity), state == "alive" || state == "dead", reason});
+      {oncall::label_worker(identity), state == "alive" || state == "dead"});
   supervision.has_pod_probe |= reason.starts_with("pod ");
 }
 
 void read_supervisors(Connection& connection, std::map<std::string, Supervision>& kinds) {
-  for (const Row& row : fetch(connection,
-                              "SELECT kind, paused, unreadable FROM ql3.ql3_job_groups()"
-                              " WHERE state IS NULL")) {
-    kinds[row[0]].is_paused = row.has(1);
-    kinds[row[0]].unreadable = row[2];
-  }
+  for (const Row& row : fetch(connection, "SELECT kind FROM ql3.job_kinds")) kinds[row[0]];
   for (const Row& row : fetch(connection, "SELECT kind, owner, probe, " + age_of("seen_at") +
                                               " FROM ql3.supervisors WHERE running"
                                               " AND kind <> 'dispatch' ORDER BY seen_at")) {
@@ -59,7 +54,7 @@ WITH present AS (SELECT * FROM @home@.ql3_watch_presence WHERE kind = @kind@),
 reports AS (@reports@)
 SELECT 'seen', floor(date_part('epoch', now() - max(seen_at)))::text, NULL, NULL FROM reports
 UNION ALL
-SELECT 'paused', NULL, NULL, NULL FROM @home@.ql3_watch_holds WHERE kind = @kind@ AND id = ''
+SELECT 'notify', results #>> '{}', NULL, NULL FROM (@faults@) AS faults
 UNION ALL
 SELECT 'custom', NULL, NULL, NULL FROM reports WHERE jsonb_typeof(results) = 'object'
 UNION ALL
@@ -83,24 +78,27 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
           ? fmt::format("SELECT * FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped",
                         source.schema, kind)
           : "SELECT seen_at, NULL::jsonb AS results FROM present";
-  const std::string probes =
-      source.is_shared()
-          ? fmt::format(
-                "SELECT p.results FROM {}.ql3_watch_reports AS p JOIN reports USING (watcher, "
-                "seen_at) WHERE p.kind = '{} probe' AND seen_at > now() - interval '20 s'",
-                source.schema, source.kind)
-          : "SELECT NULL::jsonb AS results WHERE false";
+  const auto results_where = [&](const std::string& condition) {
+    if (!source.is_shared()) return std::string("SELECT NULL::jsonb AS results WHERE false");
+    return fmt::format("SELECT results FROM {}.ql3_watch_reports WHERE {}", source.schema,
+                       condition);
+  };
   const watch::ScriptValues values = {
-      {"home", source.schema}, {"kind", kind}, {"reports", reports}, {"probes", probes}};
-  const Result rows =
-      watch::query_pinned(connection, watch::set_local_role(source.owner) +
-                                          watch::fill_script(watcher_facts_query, values));
+      {"home", source.schema},
+      {"kind", kind},
+      {"reports", reports},
+      {"faults", results_where("kind = 'ql3 notify' AND expires_at > now()")},
+      {"probes", results_where(fmt::format(
+                     "kind = '{} probe' AND seen_at > now() - interval '20 s'"
+                     " AND (watcher, seen_at) IN (SELECT watcher, seen_at FROM reports)",
+                     source.kind))}};
+  const std::string script =
+      watch::set_local_role(source.owner) + watch::fill_script(watcher_facts_query, values);
   Supervision supervision;
-  for (int at = 0; at < rows.rows(); ++at) {
-    const Row row(rows, at);
+  for (const Row& row : oncall::rows_of(watch::query_pinned(connection, script))) {
     const std::string fact = row[0];
     if (fact == "seen") supervision.seen = row.age(1);
-    if (fact == "paused") supervision.is_paused = true;
+    if (fact == "notify") supervision.notify_fault = row[1];
     if (fact == "custom") supervision.has_custom_probe = true;
     if (fact == "kubernetes") supervision.has_pod_probe = true;
     if (fact == "host") supervision.hosts.insert(row[1]);
@@ -122,6 +120,25 @@ void add_foreign_registries(Connection& connection, std::vector<std::string>& ob
 
 }  // namespace
 
+Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker) {
+  if (supervision.has_custom_probe) return Sight::maybe;
+  if (worker.host.empty()) return Sight::unseen;
+  bool is_denied = false;
+  bool sees_neighbor = false;
+  for (const WorkerVerdict& verdict : supervision.verdicts) {
+    if (verdict.worker.tagged || verdict.worker.host != worker.host) continue;
+    if (verdict.worker.name == worker.name && verdict.is_verified) return Sight::seen;
+    is_denied |= verdict.worker.name == worker.name;
+    sees_neighbor |= verdict.is_verified;
+  }
+  if (is_denied) return Sight::unseen;
+  const bool names_process = parse_worker_name(worker.name).pid != 0;
+  if (names_process && (sees_neighbor || supervision.hosts.contains(short_host(worker.host)))) {
+    return Sight::seen;
+  }
+  return supervision.has_pod_probe ? Sight::maybe : Sight::unseen;
+}
+
 std::map<std::string, Supervision> read_supervision(Connection& connection,
                                                     std::vector<std::string>& obstacles) {
   std::map<std::string, Supervision> kinds;
@@ -130,11 +147,8 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
   // A watcher may go on without the extension, if that was installed later.
   for (const watch::SourceName& source : watch::registered_sources(connection, &obstacles)) {
     if (kinds[source.kind].seen) continue;
-    if (source.is_damaged) {
-      kinds[source.kind].unreadable = "one of the tables ql3_watch_* is missing";
-    } else {
-      kinds[source.kind] = read_watchers(connection, source);
-    }
+    if (!source.is_damaged) kinds[source.kind] = read_watchers(connection, source);
+    kinds[source.kind].watched = source;
   }
   add_foreign_registries(connection, obstacles);
   if (!obstacles.empty() && kinds.empty()) throw StoreError("42501", {obstacles.front(), "", ""});
@@ -144,4 +158,4 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
   return kinds;
 }
 
-}  // namespace ql3::cli::doctor
+}  // namespace ql3::cli::findings

@@ -1,12 +1,11 @@
-#include "cli/doctor/fleet.hpp"
+#include "cli/findings/fleet.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/inspect/forking_workers.hpp"
 #include "cli/oncall/query.hpp"
 
-namespace ql3::cli::doctor {
+namespace ql3::cli::findings {
 
 namespace {
 
@@ -16,7 +15,7 @@ using inspect::text_of;
 constexpr std::size_t wrapper_tag_size = 20;
 
 constexpr const char* fleet_query =
-#include "cli/doctor/sql/workers.sql.inc"
+#include "cli/findings/sql/workers.sql.inc"
     ;
 
 constexpr const char* no_incarnations =
@@ -43,17 +42,18 @@ std::string fleet_query_for(inspect::QueueReader& reader, const presets::Queue& 
   const std::string taker = has_takers ? inspect::QueueReader::section(queue, "taker") : "";
   const std::string other_takers =
       queue.preset.form == presets::Form::column ? named_takers(reader, queue) : no_takers;
-  std::string uncovered = queue.installed_revision >= presets::first_revision_with_home
-                              ? "SELECT * FROM @source@"
-                              : "SELECT * FROM @schema@.@view_name@";
-  // The jobs of a wrapper that is known to be dead are about to be requeued.
-  if (has_wrappers) uncovered += " WHERE coalesce(incarnation_state, 'lapsed') = 'lapsed'";
   return watch::fill_script(
       fleet_query,
       {{"incarnations", has_wrappers ? "TABLE @home@.@prefix@_incarnations" : no_incarnations},
        {"takers", has_takers ? "TABLE @home@.@prefix@_takers" : other_takers},
-       {"taker", taker.empty() ? "worker" : taker},
-       {"uncovered", uncovered}});
+       {"taker", taker.empty() ? "worker" : taker}});
+}
+
+std::string forking_fix(const presets::Queue& queue) {
+  constexpr const char* general = "start each process with its own ql3 run, or set --max-runtime";
+  if (!queue.settings.table) return general;
+  return fmt::format("store the child's PID in the job and pass --pid COLUMN; otherwise {}",
+                     general);
 }
 
 Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
@@ -69,13 +69,14 @@ Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
           .address = text_of(whole, "client_addr"),
           .age = row.at("age").get<double>(),
           .is_live = row.at("is_live") == true,
+          .silent_for = number_of(row, "silent_for").value_or(0),
           .ended_age = ended.is_number() ? std::optional(ended.get<double>()) : std::nullopt,
           .is_pooled = is_set("pooled"),
           .has_seen_tag = is_set("tag_seen"),
           .lease = is_set("freezes") ? number_of(row, "lease") : std::nullopt,
           .presume_after = number_of(row, "presume_after"),
           .has_fast_rule = number_of(whole, "backend").has_value(),
-          .forking_fix = is_set("hides_children") ? inspect::forking_fix(queue) : ""};
+          .forking_fix = is_set("hides_children") ? forking_fix(queue) : ""};
 }
 
 }  // namespace
@@ -89,6 +90,7 @@ std::string tag_in(const std::string& name) {
 Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
   const nlohmann::json found = reader.rows(queue, fleet_query_for(reader, queue)).at(0);
   Fleet fleet;
+  fleet.schema = queue.schema;
   fleet.reads_names = queue.preset.form == presets::Form::column;
   for (const nlohmann::json& row : found.at("wrappers"))
     fleet.wrappers.push_back(wrapper_of(row, queue));
@@ -98,26 +100,21 @@ Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
                             !text_of(row, "incarnation").empty(), text_of(row, "worker"),
                             row.at("age").get<double>()});
   }
-  for (const nlohmann::json& row : found.at("running")) {
-    const std::string identity = text_of(row, "identity");
-    fleet.running.push_back(
-        {identity.empty() ? "{}" : identity, number_of(row, "jobs").value_or(0)});
-  }
   return fleet;
 }
 
 std::vector<Session> read_sessions(Connection& connection) {
   const Result rows = watch::query_pinned(connection, R"(
       SELECT pid, usename, application_name, nullif(datname, current_database()),
-             (1000 * date_part('epoch', now() - backend_start))::bigint
+             (1000 * date_part('epoch', now() - backend_start))::bigint,
+             date_part('epoch', now() - state_change)::bigint
         FROM pg_stat_activity WHERE usename IS NOT NULL AND datname IS NOT NULL)");
   std::vector<Session> sessions;
-  for (int at = 0; at < rows.rows(); ++at) {
-    const oncall::Row row(rows, at);
-    sessions.push_back({row.number(0), row[1], row[2], row[3], std::nullopt});
+  for (const oncall::Row& row : oncall::rows_of(rows)) {
+    sessions.push_back({row.number(0), row[1], row[2], row[3], std::nullopt, row.age(5)});
     if (row.has(4)) sessions.back().age = static_cast<double>(row.number(4)) / 1000;
   }
   return sessions;
 }
 
-}  // namespace ql3::cli::doctor
+}  // namespace ql3::cli::findings

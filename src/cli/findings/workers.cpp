@@ -1,4 +1,4 @@
-#include "cli/doctor/workers.hpp"
+#include "cli/findings/workers.hpp"
 
 #include <algorithm>
 #include <map>
@@ -6,13 +6,11 @@
 #include <tuple>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
-#include "cli/inspect/forking_workers.hpp"
 #include "cli/run/tag_url.hpp"
 #include "client/worker/names.hpp"
 
-namespace ql3::cli::doctor {
+namespace ql3::cli::findings {
 
 namespace {
 
@@ -23,28 +21,6 @@ constexpr const char* name_fix = "start it with ql3 run, and put QL3_WORKER in i
 constexpr const char* same_login_fix = "set QL3_DSN to the worker's URL";
 constexpr const char* pooler_fix =
     "set application_name_add_host = 1 in PgBouncer, or pass --trust-pooler to ql3 run";
-
-enum class Sight : std::uint8_t { unseen, maybe, seen };
-
-// Whether a probe could tell that a worker of this name has died.
-Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker) {
-  if (supervision.has_custom_probe) return Sight::maybe;
-  if (worker.host.empty()) return Sight::unseen;
-  bool is_denied = false;
-  bool sees_neighbor = false;
-  for (const WorkerVerdict& verdict : supervision.verdicts) {
-    if (verdict.worker.tagged || verdict.worker.host != worker.host) continue;
-    if (verdict.worker.name == worker.name && verdict.is_verified) return Sight::seen;
-    is_denied |= verdict.worker.name == worker.name;
-    sees_neighbor |= verdict.is_verified;
-  }
-  if (is_denied) return Sight::unseen;
-  const bool names_process = parse_worker_name(worker.name).pid != 0;
-  if (names_process && (sees_neighbor || supervision.hosts.contains(short_host(worker.host)))) {
-    return Sight::seen;
-  }
-  return supervision.has_pod_probe ? Sight::maybe : Sight::unseen;
-}
 
 oncall::WorkerLabel label_of(const Taker& taker) {
   if (taker.worker.empty()) return {};
@@ -64,7 +40,7 @@ struct UntaggedWorker {
 class WorkerExamination {
  public:
   WorkerExamination(std::span<const SupervisedFleet> queues, std::span<const Session> sessions)
-      : queues_(queues) {
+      : queues_(queues), sessions_(sessions) {
     for (const Session& session : sessions) {
       by_pid_[session.pid] = &session;
       if (!tag_in(session.name).empty()) tagged_sessions_.emplace(tag_in(session.name), &session);
@@ -74,7 +50,7 @@ class WorkerExamination {
         const auto [known, is_new] = wrappers_.try_emplace(each.tag, &queue, &each);
         if (each.is_live && !known->second.second->is_live) known->second = {&queue, &each};
         if (is_new && each.is_live) ++wrappers_of_host_[each.host];
-        if (is_new && each.is_live && each.presume_after) ++witnesses_of_role_[each.role];
+        if (is_new) all_wrappers_.push_back(&each);
       }
     }
     for (const SupervisedFleet& queue : queues) sort_takers(queue);
@@ -82,7 +58,10 @@ class WorkerExamination {
 
   std::vector<Finding> run() {
     for (const auto& [tag, entry] : wrappers_) {
-      if (!entry.second->is_live) continue;
+      if (!entry.second->is_live) {
+        report_silent(*entry.first, *entry.second);
+        continue;
+      }
       Finding finding = examine(*entry.second);
       finding.kind = entry.first->kind;
       finding.subject = entry.second->host;
@@ -91,13 +70,19 @@ class WorkerExamination {
       }
       findings_.push_back(finding);
       if (entry.second->forking_fix.empty()) continue;
-      findings_.push_back({Severity::warn, "worker_forks", finding.kind, finding.subject,
-                           inspect::forking_limit, entry.second->forking_fix});
+      findings_.push_back(
+          {Severity::warn, "worker_forks", finding.kind, finding.subject,
+           "runs child processes, and the job of a child that dies may still be shown as alive",
+           entry.second->forking_fix});
     }
     for (const UntaggedWorker& worker : untagged_) report_untagged(worker);
     for (const SupervisedFleet& queue : queues_) {
       report_orphaned_tags(queue);
-      for (const UncoveredJobs& jobs : queue.fleet.running) report_running(queue, jobs);
+      for (const oncall::JobGroup& jobs : queue.running) {
+        const Sight sight = sight_of(queue.supervision, jobs.worker);
+        const bool is_probed = !jobs.worker.tagged && jobs.state != "unknown";
+        if (is_probed && sight != Sight::unseen) report_named(queue, jobs.worker, sight);
+      }
     }
     return std::move(findings_);
   }
@@ -200,7 +185,7 @@ class WorkerExamination {
                 same_login_fix};
       }
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
-      if (taker.has_incarnation) return protection_of(wrapper);
+      if (taker.has_incarnation) return protection_of(wrapper, all_wrappers_);
       return {Severity::fail,
               "pooler_hides_tag",
               {},
@@ -209,7 +194,7 @@ class WorkerExamination {
               pooler_fix};
     }
     if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
-      if (wrapper.has_seen_tag) return protection_of(wrapper);
+      if (wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
       return {Severity::warn,
               "tag_unseen",
               {},
@@ -244,7 +229,7 @@ class WorkerExamination {
               "is unprotected if it connects through its wrapper's pooler",
               pooler_fix};
     }
-    if (own != nullptr || wrapper.has_seen_tag) return protection_of(wrapper);
+    if (own != nullptr || wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
     return {Severity::warn,
             "tag_unseen",
             {},
@@ -253,28 +238,20 @@ class WorkerExamination {
             wrapper::tag_remedy("", "")};
   }
 
-  Finding protection_of(const Wrapper& wrapper) {
-    if (!wrapper.presume_after && !wrapper.lease) {
-      return {Severity::warn,
-              "container_unprotected",
-              {},
-              {},
-              "protected, but a lost container is not recovered",
-              "use --presume-dead 60s"};
+  // One with jobs is named by the finding about those.
+  void report_silent(const SupervisedFleet& queue, const Wrapper& wrapper) {
+    const auto is_its = [&](const oncall::JobGroup& jobs) {
+      return tag_in(jobs.worker.facts.incarnation) == wrapper.tag;
+    };
+    if (wrapper.ended_age || !tagged_sessions_.contains(wrapper.tag) ||
+        std::ranges::any_of(queue.running, is_its)) {
+      return;
     }
-    constexpr std::int64_t fast_rule_seconds = 13;
-    constexpr std::int64_t presumption_delay = 5;
-    std::int64_t seconds = wrapper.lease.value_or(0) * 3 / 2;
-    if (wrapper.presume_after) seconds = *wrapper.presume_after + presumption_delay;
-    std::string text = "protected; a killed container is recovered in about ";
-    if (wrapper.presume_after && wrapper.has_fast_rule) {
-      text += fmt::format("{} s, a lost host in ", fast_rule_seconds);
-    }
-    text += oncall::duration_text(seconds);
-    if (wrapper.presume_after && witnesses_of_role_[wrapper.role] < 2) {
-      text += ", counted from its successor's start";
-    }
-    return {Severity::ok, "protected", {}, {}, text};
+    findings_.push_back(
+        {Severity::warn, "wrapper_silent", queue.kind, wrapper.host,
+         fmt::format("its wrapper has been silent for {}, but a session still has its tag",
+                     oncall::duration_text(wrapper.silent_for)),
+         "if the worker is running, see in its log why ql3 run cannot reach the database"});
   }
 
   void report_named(const SupervisedFleet& queue, const oncall::WorkerLabel& worker, Sight sight) {
@@ -322,6 +299,20 @@ class WorkerExamination {
     return wrapper.is_pooled || taker.name != wrapper.tag || was_hidden;
   }
 
+  // A wrapper that is connected here, and is not registered, has rejected the queue's owner.
+  std::string registration_fix(const SupervisedFleet& queue, const Taker& taker) const {
+    const auto connected = std::ranges::count_if(sessions_, [&](const Session& each) {
+      return each.name.starts_with("ql3 run") && each.role == taker.role &&
+             each.other_database.empty();
+    });
+    const auto registered = std::ranges::count_if(queue.fleet.wrappers, [&](const Wrapper& each) {
+      return each.is_live && each.role == taker.role;
+    });
+    if (connected <= registered) return same_login_fix;
+    return fmt::format("pass --schema {} to ql3 run, which connects here; its log has the cause",
+                       queue.fleet.schema);
+  }
+
   // Sessions that are open and have a tag for which no wrapper runs here.
   void report_orphaned_tags(const SupervisedFleet& queue) {
     for (const Taker& taker : queue.fleet.takers) {
@@ -335,7 +326,7 @@ class WorkerExamination {
         findings_.push_back({Severity::fail, "wrapper_elsewhere", queue.kind,
                              taker.address.empty() ? "local socket" : taker.address,
                              "took jobs, but its wrapper has not registered in this database",
-                             same_login_fix});
+                             registration_fix(queue, taker)});
       } else if (known->second.second->ended_age) {
         findings_.push_back({Severity::fail, "wrapper_ended", queue.kind,
                              known->second.second->host,
@@ -345,46 +336,14 @@ class WorkerExamination {
     }
   }
 
-  void report_running(const SupervisedFleet& queue, const UncoveredJobs& running) {
-    const auto columns = nlohmann::json::parse(running.identity, nullptr, false);
-    const auto wrapper = wrappers_.find(tag_in(inspect::text_of(columns, "incarnation")));
-    if (wrapper != wrappers_.end()) {
-      // Its wrapper has a finding already, or will be taken for dead.
-      const Wrapper& known = *wrapper->second.second;
-      if (known.is_live || (!known.ended_age && (known.presume_after || known.lease))) return;
-    }
-    oncall::WorkerLabel worker = oncall::label_worker(running.identity);
-    const Sight sight = sight_of(queue.supervision, worker);
-    if (sight != Sight::unseen) return report_named(queue, worker, sight);
-    const bool is_named = !worker.host.empty();
-    if (is_named && reported_.contains(worker.name)) return;
-    const std::string jobs =
-        fmt::format("{}{}", running.jobs >= uncovered_jobs_max ? "at least " : "",
-                    oncall::counted(running.jobs, "running job"));
-    // Other unknown jobs may belong to a live worker, so the advice names only this one.
-    const std::string requeue = oncall::command_line(
-        {{}, "requeue", {queue.kind}, {"--worker", worker.name, "--reason", "the worker is gone"}},
-        {});
-    std::string cause = is_named ? "ql3 cannot see its worker" : "no worker is recorded";
-    if (wrapper != wrappers_.end()) {
-      worker.name = wrapper->second.second->host;
-      cause = "its wrapper no longer reports";
-    } else if (!is_named) {
-      worker.name.clear();
-    }
-    findings_.push_back(
-        {Severity::fail, "unprotected_jobs", queue.kind, worker.name,
-         fmt::format("{} would not come back, because {}", jobs, cause),
-         "if you are sure that no process is executing those jobs, run " + requeue});
-  }
-
   std::span<const SupervisedFleet> queues_;
+  std::span<const Session> sessions_;
   std::map<std::int64_t, const Session*> by_pid_;
   std::multimap<std::string, const Session*> tagged_sessions_;
   std::map<std::string, std::pair<const SupervisedFleet*, const Wrapper*>> wrappers_;  // by tag
   std::map<std::string, const Taker*> latest_takers_;                                  // by tag
   std::map<std::string, int> wrappers_of_host_;
-  std::map<std::string, int> witnesses_of_role_;
+  std::vector<const Wrapper*> all_wrappers_;
   std::vector<UntaggedWorker> untagged_;
   std::set<std::string> reported_;
   std::vector<Finding> findings_;
@@ -397,4 +356,4 @@ std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,
   return WorkerExamination(queues, sessions).run();
 }
 
-}  // namespace ql3::cli::doctor
+}  // namespace ql3::cli::findings

@@ -8,7 +8,7 @@
 #include "cli/inspect/reader.hpp"
 #include "cli/oncall/wording.hpp"
 
-namespace ql3::cli::doctor {
+namespace ql3::cli::findings {
 
 // Ages and durations are in seconds.
 struct Wrapper {
@@ -19,6 +19,7 @@ struct Wrapper {
   std::string address;
   double age = 0;
   bool is_live = false;
+  std::int64_t silent_for = 0;
   std::optional<double> ended_age;
   bool is_pooled = false;
   bool has_seen_tag = false;
@@ -34,6 +35,7 @@ struct Session {
   std::string name;
   std::string other_database;  // empty in the queue's
   std::optional<double> age;   // hidden from other roles
+  oncall::Seconds idle_for;    // likewise
 };
 
 // A session that has taken a job.
@@ -47,20 +49,12 @@ struct Taker {
   double age = 0;      // of its first take
 };
 
-// The running jobs of one worker without a live wrapper.
-struct UncoveredJobs {
-  std::string identity;  // JSON
-  std::int64_t jobs = 0;
-};
-
 struct Fleet {
   std::vector<Wrapper> wrappers;
   std::vector<Taker> takers;  // newest first
-  std::vector<UncoveredJobs> running;
-  bool reads_names = false;  // there is no trigger, and the takers are the names in the job table
+  std::string schema;         // the queue's
+  bool reads_names = false;   // there is no trigger, and the takers are the names in the job table
 };
-
-inline constexpr std::int64_t uncovered_jobs_max = 10'000;
 
 // The tag with which a session's name begins, or an empty string.
 std::string tag_in(const std::string& name);
@@ -69,4 +63,4 @@ std::string tag_in(const std::string& name);
 Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue);
 std::vector<Session> read_sessions(Connection& connection);
 
-}  // namespace ql3::cli::doctor
+}  // namespace ql3::cli::findings

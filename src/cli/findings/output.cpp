@@ -1,24 +1,26 @@
-#include "cli/oncall/overview_output.hpp"
+#include "cli/findings/output.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/findings/waiting.hpp"
 #include "cli/oncall/job_details.hpp"
-#include "cli/oncall/waiting_text.hpp"
 #include "cli/output.hpp"
 
-namespace ql3::cli::oncall {
+namespace ql3::cli::findings {
 
-void print_counts(const Overview& overview) {
+void print_counts(const oncall::Overview& overview) {
   fmt::print("{:<16}", "kind");
-  for (const char* const state : job_states) fmt::print(" {:>9}", state);
+  for (const char* const state : oncall::job_states) fmt::print(" {:>9}", state);
   fmt::print("  seen alive\n");
   for (const auto& [kind, counts] : overview.kinds) {
     fmt::print("{:<16}", kind);
-    for (const char* const state : job_states) fmt::print(" {:>9}", counts.count_text(state));
-    fmt::print("  {}{}{}\n", counts.oldest_check ? ago(counts.oldest_check) : "-",
+    for (const char* const state : oncall::job_states)
+      fmt::print(" {:>9}", counts.count_text(state));
+    fmt::print("  {}{}{}\n", counts.oldest_check ? oncall::ago(counts.oldest_check) : "-",
                counts.unreadable ? "  unreadable (blind)" : "", counts.paused ? "  paused" : "");
   }
   for (const auto& [kind, counts] : overview.kinds) {
@@ -28,38 +30,45 @@ void print_counts(const Overview& overview) {
   for (const std::string& note : overview.notes) fmt::print("{}\n", note);
 }
 
-void print_job_problems(const Overview& overview, const std::string& dsn) {
+void print_attention(const Report& report, const std::string& dsn) {
   constexpr int groups_shown = 6;
   int groups = 0;
-  for (const Problem& problem : overview.problems) {
-    if (problem.kind == "dispatch") continue;
-    // A kind has at most one crash loop and one long job, which many groups must not push out.
-    const bool is_group = problem.scope == Problem::Scope::jobs && problem.state != "crash_loop" &&
-                          problem.state != "long_running";
-    if (is_group && ++groups > groups_shown) continue;
-    fmt::print("{}{}{}: {}\n", printable(problem.title),
-               problem.example.empty() ? "" : ", " + printable(problem.example),
-               problem.check_age ? ", checked " + ago(problem.check_age) : "",
-               printable(problem.reason));
-    if (!problem.advice.empty()) fmt::print("    note: {}\n", printable(problem.advice));
-    if (problem.remedy) {
-      fmt::print("    {}: {}\n", printable(problem.remedy->purpose),
-                 command_line(*problem.remedy, dsn));
+  for (const Finding& each : condensed(report.attention())) {
+    if (each.kind == "dispatch") continue;
+    // Many groups of jobs must not push out the other findings.
+    if (std::ranges::count(oncall::job_states, each.state) > 0 && ++groups > groups_shown) continue;
+    fmt::print("{}{}{}: {}\n", printable(each.heading()),
+               each.example.empty() ? "" : ", " + printable(each.example),
+               each.check_age ? ", checked " + oncall::ago(each.check_age) : "",
+               printable(each.text));
+    if (!each.advice.empty()) fmt::print("    note: {}\n", printable(each.advice));
+    if (each.remedy) {
+      fmt::print("    {}: {}\n", printable(each.fix), command_line(*each.remedy, dsn));
+    } else if (!each.fix.empty()) {
+      fmt::print("    fix: {}\n", printable(each.fix));
     }
-    fmt::print("    next: {}\n", command_line(problem.next, dsn));
+    if (each.next) fmt::print("    next: {}\n", command_line(*each.next, dsn));
   }
   if (groups > groups_shown) {
     fmt::print("{} of jobs: see ql3 top or ql3 status --json\n",
-               counted(groups - groups_shown, "more group"));
+               oncall::counted(groups - groups_shown, "more group"));
+  }
+  for (const Finding& each : condensed(report.findings)) {
+    // A queue that this login cannot read must not pass for a healthy one.
+    const bool is_hidden = each.is_advisory && each.check == "unreadable" && !each.kind.empty();
+    const bool is_warning = each.severity == Severity::warn && !each.is_advisory;
+    if (each.needs_attention() || !(is_hidden || is_warning)) continue;
+    fmt::print("warning: {}: {}{}{}\n", printable(each.heading()), printable(each.text),
+               each.fix.empty() ? "" : ": ", printable(each.fix));
   }
 }
 
-void print_oldest_jobs(const Overview& overview, const std::string& dsn) {
+void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn) {
   constexpr std::int64_t long_job_seconds = 60;
   for (const auto& [kind, counts] : overview.kinds) {
-    std::optional<Suggestion> stop;
+    std::optional<oncall::Suggestion> stop;
     bool has_title = false;
-    for (const Job& job : counts.oldest) {
+    for (const oncall::Job& job : counts.oldest) {
       // The others are among the problems.
       if (job.state != "alive" && job.state != "unchecked") continue;
       if (!std::exchange(has_title, true)) fmt::print("oldest running jobs of kind {}\n", kind);
@@ -71,10 +80,10 @@ void print_oldest_jobs(const Overview& overview, const std::string& dsn) {
   }
 }
 
-nlohmann::ordered_json jobs_json(const std::vector<Job>& jobs) {
+nlohmann::ordered_json jobs_json(const std::vector<oncall::Job>& jobs) {
   using Json = nlohmann::ordered_json;
   Json all = Json::array();
-  for (const Job& job : jobs) {
+  for (const oncall::Job& job : jobs) {
     all.push_back(
         {{"id", job.id},
          {"type", job.type.empty() ? Json() : Json(job.type)},
@@ -87,9 +96,10 @@ nlohmann::ordered_json jobs_json(const std::vector<Job>& jobs) {
   return all;
 }
 
-void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
+void add_report(nlohmann::ordered_json& json, const Report& report) {
+  const oncall::Overview& overview = report.overview;
   using Json = nlohmann::ordered_json;
-  const auto seconds = [](Seconds age) { return age ? Json(*age) : Json(); };
+  const auto seconds = [](oncall::Seconds age) { return age ? Json(*age) : Json(); };
   json["jobs"] = Json::array();
   for (const auto& [kind, counts] : overview.kinds) {
     Json one = {
@@ -107,17 +117,19 @@ void add_overview(nlohmann::ordered_json& json, const Overview& overview) {
     json["jobs"].push_back(std::move(one));
   }
   json["attention"] = Json::array();
-  for (const Problem& problem : overview.problems) {
+  for (const Finding& problem : report.attention()) {
     json["attention"].push_back({{"kind", problem.kind},
-                                 {"state", problem.state},
+                                 {"state", problem.status_name()},
                                  {"count", problem.count},
                                  {"host", problem.host},
                                  {"id", problem.id},
-                                 {"reason", problem.reason},
+                                 {"reason", problem.text},
+                                 {"check", problem.check},
+                                 {"subject", problem.subject},
                                  {"check_age_seconds", seconds(problem.check_age)},
                                  {"silent_seconds", seconds(problem.silent_for)}});
   }
-  json["attention_capped"] = overview.more_problems;
+  json["attention_capped"] = overview.is_partial;
 }
 
-}  // namespace ql3::cli::oncall
+}  // namespace ql3::cli::findings

@@ -1,0 +1,44 @@
+// Examines each fact once. A check is a function that adds a Finding: see examiner.cpp for a queue
+// and its setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
+#pragma once
+
+#include "cli/findings/finding.hpp"
+#include "cli/oncall/queue_facts.hpp"
+
+namespace ql3::cli::findings {
+
+inline constexpr std::int64_t default_max_wait = 300;  // seconds
+
+// The session of a notifier has this name, followed by the fault, while a message is undelivered.
+inline constexpr std::string_view notify_fault_prefix = "ql3 notify: ";
+
+struct ExaminerOptions {
+  oncall::Seconds max_wait = {};  // without it, waiting jobs are only counted
+  oncall::Seconds max_age = {};
+  std::size_t oldest_jobs = 1;  // of each kind
+  bool covers_setup = false;    // also the queues that the control database does not have
+};
+
+// Thread rule: any thread.
+class Examiner {
+ public:
+  Examiner(oncall::QueueFacts& queue, ExaminerOptions options) : queue_(queue), options_(options) {}
+
+  // `control` has the extension, and may be the queue's database. Throws StoreError if that cannot
+  // be read, or without it, the queue's database. Whatever else cannot be read is a finding.
+  Report examine(Connection* control);
+
+ private:
+  friend class Examination;
+
+  struct CountedWaiting {
+    inspect::Waiting waiting;
+    Clock::Time expires;
+  };
+
+  oncall::QueueFacts& queue_;
+  const ExaminerOptions options_;
+  std::map<std::string, CountedWaiting> counted_;  // guarded by the lock of `queue_`
+};
+
+}  // namespace ql3::cli::findings

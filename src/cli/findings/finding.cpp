@@ -1,0 +1,89 @@
+#include "cli/findings/finding.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace ql3::cli::findings {
+
+namespace {
+
+// What is known if nothing needs attention.
+std::string checked_summary(const std::map<std::string, oncall::KindCounts>& kinds) {
+  if (kinds.empty()) return "Nothing needs attention; no jobs were checked";
+  std::int64_t alive = 0;
+  std::int64_t unchecked = 0;
+  oncall::Seconds oldest;
+  bool ages_known = true;
+  for (const auto& [kind, counts] : kinds) {
+    alive += counts.jobs.at("alive");
+    unchecked += counts.jobs.at("unchecked");
+    oldest = std::max(oldest, counts.oldest_age());
+    ages_known = ages_known && counts.oldest_age().has_value();
+  }
+  if (alive + unchecked == 0) return "No job is running";
+  std::string text = unchecked == 0 ? "No job has a dead worker"
+                                    : fmt::format("No dead worker was found, with {} unchecked",
+                                                  oncall::counted(unchecked, "job"));
+  if (ages_known && oldest) text += "; the oldest has run for " + oncall::duration_text(*oldest);
+  return text;
+}
+
+}  // namespace
+
+const char* name_of(Severity severity) {
+  if (severity == Severity::ok) return "ok";
+  return severity == Severity::warn ? "warn" : "fail";
+}
+
+std::string Finding::heading() const {
+  if (!title.empty()) return title;
+  if (kind.empty()) return subject.empty() ? "ql3" : subject;
+  return subject.empty() ? kind : fmt::format("{}: {}", kind, subject);
+}
+
+std::string Finding::full_fix(const std::string& dsn) const {
+  if (remedy) return fmt::format("{}, run {}", fix, command_line(*remedy, dsn));
+  return fix.empty() && next ? "run " + command_line(*next, dsn) : fix;
+}
+
+bool Report::has_failure() const {
+  return std::ranges::count(findings, Severity::fail, &Finding::severity) > 0;
+}
+
+std::vector<Finding> Report::attention() const {
+  std::vector<Finding> selected = findings;
+  std::erase_if(selected, [](const Finding& each) { return !each.needs_attention(); });
+  return selected;
+}
+
+std::string Report::headline() const {
+  const auto items = std::ranges::count_if(findings, &Finding::needs_attention);
+  if (items == 0) {
+    return overview.is_partial ? "No problem among the oldest jobs"
+                               : checked_summary(overview.kinds);
+  }
+  if (items == 1 && !overview.is_partial) return "1 item needs attention";
+  return fmt::format("{}{} items need attention", items, overview.is_partial ? "+" : "");
+}
+
+std::vector<Finding> condensed(const std::vector<Finding>& findings) {
+  constexpr std::int64_t alike_max = 10;
+  const auto key_of = [](const Finding& each) { return each.title + each.text + each.fix; };
+  std::map<std::string, std::int64_t> alike;
+  for (const Finding& finding : findings) ++alike[key_of(finding)];
+  std::vector<Finding> shown;
+  for (const Finding& finding : findings) {
+    std::int64_t& count = alike[key_of(finding)];
+    if (count == 0) continue;
+    shown.push_back(finding);
+    if (count > alike_max) {
+      shown.back().subject += fmt::format(" and {} more", std::exchange(count, 0) - 1);
+    }
+  }
+  return shown;
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,70 @@
+// The one model of what ql3 reports. ql3 doctor, status, top, web, --notify and the metrics select
+// from a Report and print it; none of them has a check of its own.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/oncall/overview.hpp"
+
+namespace ql3::cli::findings {
+
+enum class Severity : std::uint8_t { ok, warn, fail };
+
+// "ok", "warn" or "fail".
+const char* name_of(Severity severity);
+
+struct Finding {
+  Severity severity;
+  std::string check;    // a stable name, for programs
+  std::string kind;     // empty if it concerns the whole database
+  std::string subject;  // a worker, a host or a queue, if the text needs one
+  std::string text;
+  std::string fix = {};  // with a remedy, what precedes that
+  std::optional<oncall::Suggestion> remedy = {};
+
+  // The name under which ql3 status and --notify have released it, if that is not `check`. With
+  // one, a warning needs attention too.
+  std::string state = {};
+  // It is about the setup or about this login, so ql3 status --check does not fail on it.
+  bool is_advisory = false;
+  std::string title = {};  // precedes the text, and includes the kind and the subject
+  std::optional<oncall::Suggestion> next = {};  // tells more
+
+  // For a finding about jobs or a dispatch.
+  std::string id = {};  // of one of them
+  std::string host = {};
+  std::int64_t count = 1;
+  std::string example = {};  // that job, with its type and age
+  std::string advice = {};   // from its source
+  oncall::Seconds check_age = {};
+  oncall::Seconds silent_for = {};  // since the last renewal of the jobs' wrappers
+
+  bool needs_attention() const {
+    return !is_advisory && (severity == Severity::fail || !state.empty());
+  }
+  const std::string& status_name() const { return state.empty() ? check : state; }
+  // The title, or else the kind and the subject.
+  std::string heading() const;
+  // The fix with its command. `dsn` is the value of --dsn.
+  std::string full_fix(const std::string& dsn) const;
+};
+
+struct Report {
+  oncall::Overview overview;  // the jobs of the control database, if there is one
+  std::string database;       // the queue's; empty while it cannot be reached
+  std::vector<std::string> kinds;
+  oncall::Seconds watcher_seen;   // of the kind whose watcher was seen longest ago
+  std::vector<Finding> findings;  // the system's, then jobs by their number, then dispatches
+
+  bool has_failure() const;
+  std::vector<Finding> attention() const;
+  // "3 items need attention", or else what was checked.
+  std::string headline() const;
+};
+
+// For a screen: more than ten findings that differ only in their subjects become one.
+std::vector<Finding> condensed(const std::vector<Finding>& findings);
+
+}  // namespace ql3::cli::findings

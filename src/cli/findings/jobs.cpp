@@ -1,0 +1,240 @@
+#include "cli/findings/jobs.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/job_details.hpp"
+#include "client/evidence/incarnation/evidence.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+using oncall::JobGroup;
+using oncall::Suggestion;
+
+constexpr std::size_t undecided_dispatches_max = 100;
+// What a witness and a watcher need beyond the wrapper's own time, and after a recorded exit.
+constexpr std::int64_t recovery_margin = 10;
+
+Finding titled(const char* check, const std::string& kind, const std::string& id,
+               const std::string& title, const std::string& text) {
+  Finding finding{Severity::fail, check, kind, {}, text};
+  finding.title = title;
+  finding.id = id;
+  finding.next = {{}, "explain", {kind, id}};
+  return finding;
+}
+
+// Whether the time that ql3 doctor promises for the group's worker has not passed yet.
+bool is_in_time(const JobGroup& group, const JobExamination& given) {
+  const Worker& worker = group.worker.facts;
+  const Silence& silence = worker.silence;
+  if (silence.awaits == Silence::Awaits::operator_action) return false;
+  if (group.silent_for) return *group.silent_for <= silence.after.count() + recovery_margin;
+  return given.workers != nullptr &&
+         std::ranges::any_of(given.workers->fleet.wrappers, [&](const Wrapper& each) {
+           return each.tag == tag_in(worker.incarnation) && each.ended_age &&
+                  *each.ended_age < recovery_margin;
+         });
+}
+
+// A requeue is not advised while a session shows that the jobs' worker may be running. A lost
+// host leaves its sessions open, so those of a wrapper count only if they were used since.
+bool has_sign_of_life(const JobGroup& group, const JobExamination& given) {
+  const std::string tag = tag_in(group.worker.facts.incarnation);
+  return std::ranges::any_of(given.sessions, [&](const Session& session) {
+    if (!tag.empty()) {
+      if (tag_in(session.name) != tag) return false;
+      return !group.silent_for || (session.idle_for && *session.idle_for + 3 < *group.silent_for);
+    }
+    return given.workers != nullptr &&
+           std::ranges::any_of(given.workers->fleet.takers, [&](const Taker& taker) {
+             const bool is_other = !taker.worker.empty() && !group.worker.host.empty() &&
+                                   taker.worker != group.worker.name;
+             return taker.backend == session.pid && !taker.has_incarnation && !is_other;
+           });
+  });
+}
+
+// The jobs of one host, or those without a host that have the same reason.
+struct HostJobs {
+  std::vector<const JobGroup*> groups;
+
+  // Only the survey of a watcher makes a job unknown, which ql3 doctor does not wait for.
+  static bool is_suspect(const JobGroup& group, const JobExamination& given) {
+    if (group.state != "unchecked") return group.state != "alive";
+    if (group.worker.tagged) return group.worker.facts.incarnation_state == "lapsed";
+    return given.workers != nullptr &&
+           sight_of(given.workers->supervision, group.worker) == Sight::unseen;
+  }
+
+  // Prefers a worker whose jobs will not recover by themselves.
+  const JobGroup& example() const {
+    const auto found = std::ranges::find_if(groups, [](const JobGroup* each) {
+      return each->silent_for && !each->worker.facts.silence.ends_by_itself();
+    });
+    return *(found == groups.end() ? groups.front() : *found);
+  }
+
+  void advise(Finding& finding, const JobExamination& given) const {
+    const JobGroup& group = example();
+    const Worker& worker = group.worker.facts;
+    if (worker.incarnation_state == "child_missing") {
+      finding.fix = "to recover the job";
+      finding.remedy = {{},
+                        "requeue",
+                        {given.kind, group.id},
+                        {"--stop-worker", "--reason", "its process has ended"}};
+      return;
+    }
+    const bool is_undecided = group.state == "unknown" || group.state == "unchecked";
+    const auto may_live = [&](const JobGroup* each) { return has_sign_of_life(*each, given); };
+    if (!is_undecided || worker.silence.ends_by_itself() ||
+        (!group.silent_for && given.workers == nullptr) || std::ranges::any_of(groups, may_live)) {
+      return;
+    }
+    // A host that has rebooted runs new workers, so a single worker is named by itself.
+    std::vector<std::string> options = {"--worker", group.worker.name};
+    if (group.silent_for) options = {"--host", worker.incarnation};
+    const bool is_whole_host = groups.size() > 1 && !finding.host.empty();
+    if (is_whole_host) options = {"--host", finding.host};
+    options.insert(options.end(), {"--reason", "the worker is gone"});
+    finding.fix = fmt::format("if you are sure that the {} stopped",
+                              is_whole_host ? "workers have" : "worker has");
+    finding.remedy = {{}, "requeue", {given.kind}, options};
+  }
+
+  Finding examine(const JobExamination& given) const {
+    const JobGroup& group = example();
+    Finding finding = titled("unprotected_jobs", given.kind, group.id, {}, group.reason);
+    finding.state = group.state;
+    finding.count = 0;
+    if (group.state != "parked") finding.subject = finding.host = group.worker.host;
+    bool are_in_time = true;
+    for (const JobGroup* const each : groups) {
+      finding.count += each->jobs;
+      finding.check_age = std::max(finding.check_age, each->check_age);
+      if (each->silent_for && (!finding.silent_for || each->silent_for < finding.silent_for)) {
+        finding.silent_for = each->silent_for;
+      }
+      are_in_time &= is_in_time(*each, given);
+    }
+    if (group.state == "parked") {
+      finding.check = "parked";
+    } else if (are_in_time) {
+      finding.severity = Severity::warn;
+      finding.check = "recovering";
+    } else if (group.state == "dead" || group.worker.facts.silence.after.count() > 0) {
+      finding.check = "recovery_overdue";
+    }
+    if (group.state == "unchecked") {
+      const auto evidence = incarnation_evidence(group.worker.facts);
+      finding.text = evidence ? evidence->answer.reason : "ql3 cannot see a worker for it";
+      finding.is_advisory = true;
+    }
+    finding.title =
+        fmt::format("{} of kind {}{}", oncall::counted(finding.count, group.state + " job"),
+                    given.kind, finding.host.empty() ? "" : " on " + finding.host);
+    if (finding.silent_for) {
+      finding.title += ", silent for " + oncall::duration_text(*finding.silent_for);
+    }
+    advise(finding, given);
+    return finding;
+  }
+};
+
+void add_example(Finding& finding, JobSource& source) {
+  try {
+    const std::optional<oncall::Job> job = source.find(finding.kind, finding.id);
+    if (!job) return;
+    finding.example = (finding.count == 1 ? "job " : "such as job ") + name_and_age(*job);
+    if (const std::string own = own_record_text(*job); !own.empty()) {
+      finding.example += fmt::format(", for which the queue has {}", own);
+    }
+    finding.advice = job->advice;
+    if (job->advice.starts_with("Two live workers")) finding.check = "runs_twice";
+    if (job->has_live_holder && !job->worker.tagged && finding.state != "parked") {
+      finding.text = "a live worker holds the job, but another process has written it too";
+      finding.remedy.reset();
+      finding.fix.clear();
+    }
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::not_possible) throw;
+  }
+}
+
+}  // namespace
+
+std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source) {
+  const auto& [kind, counts, workers, sessions, max_age] = given;
+  std::map<std::array<std::string, 3>, HostJobs> hosts;
+  for (const JobGroup& group : counts.groups) {
+    if (!HostJobs::is_suspect(group, given)) continue;
+    const std::string host = group.state == "parked" ? "" : group.worker.host;
+    hosts[{group.state, host, host.empty() ? group.reason : ""}].groups.push_back(&group);
+  }
+  std::vector<Finding> found;
+  found.reserve(hosts.size());
+  for (const auto& entry : hosts) found.push_back(entry.second.examine(given));
+  std::ranges::stable_sort(found, std::ranges::greater(), &Finding::count);
+  // Each takes a lookup.
+  constexpr std::size_t examples_max = 6;
+  for (std::size_t at = 0; at < std::min(found.size(), examples_max); ++at) {
+    add_example(found[at], source);
+  }
+  if (max_age && !counts.oldest.empty() && counts.oldest.front().age > max_age) {
+    const oncall::Job& job = counts.oldest.front();
+    found.push_back(
+        titled("long_running", kind, job.id,
+               fmt::format("Job {} of kind {} has run for {}", name_of(job), kind, age_text(job)),
+               "the limit is " + oncall::duration_text(*max_age)));
+    found.back().host = job.worker.host;
+  }
+  if (const auto loop = source.crash_loop(kind)) {
+    found.push_back(titled(
+        "crash_loop", kind, loop->id,
+        fmt::format("{} of kind {} in a crash loop", oncall::counted(loop->jobs, "job"), kind),
+        fmt::format("job {}: {}", loop->id, deaths_text(*loop))));
+    found.back().count = loop->jobs;
+  }
+  return found;
+}
+
+std::vector<Finding> examine_dispatches(Connection& control, oncall::Overview& overview) {
+  using oncall::fetch;
+  overview.sees_dispatches =
+      fetch(control,
+            "SELECT ql3.may_see('dispatch') AND"
+            " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT')")
+          .at(0)
+          .flag(0);
+  std::vector<Finding> found;
+  if (!overview.sees_dispatches) return found;
+  for (const oncall::Row& row :
+       fetch(control, "SELECT reason FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 1")) {
+    found.push_back(titled("halted", "dispatch", "none", "Dispatch is halted", row[0]));
+    found.back().id.clear();
+  }
+  std::vector<oncall::Row> rows =
+      fetch(control,
+            "SELECT attempt, standing, request_uid, item FROM ql3.dispatches_open"
+            " WHERE standing NOT IN ('claimed', 'in flight') ORDER BY standing, claimed_at LIMIT "
+            "$1::integer",
+            {std::to_string(undecided_dispatches_max + 1)});
+  if (rows.size() > undecided_dispatches_max) {
+    overview.is_partial = true;
+    rows.pop_back();
+  }
+  for (const oncall::Row& row : rows) {
+    found.push_back(titled("dispatch_undecided", "dispatch", row[0],
+                           fmt::format("Dispatch {} / {}", row[2], row[3]),
+                           oncall::meaning_of_standing(row[1])));
+    found.back().state = row[1];
+  }
+  return found;
+}
+
+}  // namespace ql3::cli::findings

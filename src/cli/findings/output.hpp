@@ -1,0 +1,22 @@
+// A report as terminal text and as JSON.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "cli/findings/finding.hpp"
+
+namespace ql3::cli::findings {
+
+void print_counts(const oncall::Overview& overview);
+// What needs attention, and the warnings. It leaves out dispatches, for which there are sections.
+void print_attention(const Report& report, const std::string& dsn);
+
+// The oldest jobs of each kind, and how to stop one that may be stuck.
+void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn);
+
+nlohmann::ordered_json jobs_json(const std::vector<oncall::Job>& jobs);
+
+// Adds the keys "jobs", "attention" and "attention_capped".
+void add_report(nlohmann::ordered_json& json, const Report& report);
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,74 @@
+// The rules of queues/common/presume.sql and incarnation.sql, applied before a worker is lost.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/findings/workers.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+// Any wrapper of the role expires a lease. A presumption takes one with --presume-dead, and a
+// direct one would not notice that a pooler is down.
+bool can_witness(const Wrapper& witness, const Wrapper& lost) {
+  return witness.role == lost.role &&
+         (!lost.presume_after || (witness.presume_after && (witness.is_pooled || !lost.is_pooled)));
+}
+
+Finding missing_witness(const Wrapper& wrapper, bool shares_role) {
+  const char* const route = wrapper.is_pooled ? " through a pooler" : "";
+  return {Severity::warn,
+          "no_witness",
+          {},
+          {},
+          fmt::format("a lost container is not recovered until another wrapper{} connects{} as "
+                      "\"{}\", and none of the others does",
+                      wrapper.presume_after ? " with --presume-dead" : "", route, wrapper.role),
+          shares_role ? "start a second worker in the same way"
+                      : "give at least two workers, and their successors, the same login"};
+}
+
+}  // namespace
+
+Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all) {
+  if (!wrapper.presume_after && !wrapper.lease) {
+    return {Severity::warn,
+            "container_unprotected",
+            {},
+            {},
+            "protected, but a lost container is not recovered",
+            "use --presume-dead 60s"};
+  }
+  bool has_witness = false;
+  bool has_live_peer = false;
+  bool has_other_role = false;
+  bool shares_role = false;
+  for (const Wrapper* const other : all) {
+    if (other == &wrapper) continue;
+    has_witness |= other->is_live && can_witness(*other, wrapper);
+    has_live_peer |= other->is_live;
+    (other->role == wrapper.role ? shares_role : has_other_role) = true;
+  }
+  // A single worker relies on its successor, which has another role if each pod gets a login.
+  if (!has_witness && (has_live_peer || (has_other_role && !shares_role))) {
+    return missing_witness(wrapper, shares_role);
+  }
+
+  constexpr std::int64_t presumption_delay = 5;
+  constexpr std::int64_t closed_window_min = 7;
+  std::string text = "protected; a killed container is recovered in about ";
+  if (wrapper.presume_after && wrapper.has_fast_rule) {
+    const std::int64_t window = std::max(*wrapper.presume_after / 10, closed_window_min);
+    text += oncall::duration_text(window + presumption_delay + 1) + ", a lost host in ";
+  }
+  text += oncall::duration_text(wrapper.presume_after ? *wrapper.presume_after + presumption_delay
+                                                      : wrapper.lease.value_or(0) * 3 / 2);
+  if (!has_witness) text += ", counted from its successor's start";
+  if (wrapper.presume_after) return {Severity::ok, "protected", {}, {}, text};
+  text += fmt::format("; it runs under the lease, so it is frozen after {} without the database",
+                      oncall::duration_text(wrapper.lease.value_or(0)));
+  return {Severity::ok, "protected", {}, {}, text, "--presume-dead 60s avoids that"};
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,146 @@
+#include "cli/findings/waiting.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace ql3::cli::findings {
+
+namespace {
+
+using oncall::duration_text;
+
+Finding stall_of(const std::string& kind, const inspect::Waiting& waiting,
+                 const inspect::WaitingGroup& group) {
+  const std::string limit = duration_text(waiting.limit);
+  Finding stall{Severity::fail,
+                "waiting",
+                kind,
+                group.name,
+                fmt::format("{}, and none was taken in the last {}", waiting_text(group), limit),
+                "start a worker, or check whether the running ones are stuck"};
+  stall.count = group.jobs;
+  if (waiting.doubt == inspect::StallDoubt::deleted_jobs) {
+    stall.severity = Severity::warn;
+    stall.check = "waiting_unconfirmed";
+    stall.text =
+        fmt::format("{}. Jobs were taken in the last {}, but ql3 cannot tell from which queue",
+                    waiting_text(group), limit);
+    stall.fix = "check that a worker serves this one";
+    return stall;
+  }
+  stall.title = fmt::format("No worker takes the jobs of kind {}{}", kind,
+                            group.name.empty() ? "" : fmt::format(" in queue \"{}\"", group.name));
+  if (waiting.hides_pauses) {
+    stall.text += ". The queue may be paused, which the database does not show";
+    stall.fix = "if it is not, " + stall.fix;
+  }
+  if (waiting.doubt == inspect::StallDoubt::hidden_pause) {
+    stall.severity = Severity::warn;
+    stall.state = std::exchange(stall.check, "waiting_or_paused");
+  }
+  return stall;
+}
+
+Finding stranded_of(const presets::Queue& queue, const inspect::Waiting& waiting) {
+  const inspect::WaitingGroup& lost = waiting.stranded;
+  std::string fix = "start a worker that has this task";
+  if (queue.settings.table) {
+    fix = waiting.is_defined
+              ? "correct --requeue, because its result does not match --waiting"
+              : "check that a worker is running and that it fetches what --requeue sets; if the "
+                "queue is only long, add --waiting and --due";
+  }
+  Finding stranded{Severity::fail,
+                   "stranded",
+                   queue.settings.kind,
+                   {},
+                   fmt::format("job {} was requeued {} and has not started again", lost.name,
+                               oncall::ago(lost.oldest_wait)),
+                   fix};
+  stranded.count = lost.jobs;
+  return stranded;
+}
+
+// Whether a worker from before that time is still there, and so may have the earlier run.
+bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, double age) {
+  const auto is_older_wrapper = [&](const Wrapper& each) { return each.is_live && each.age > age; };
+  const auto is_older_taker = [&](const Taker& each) {
+    return each.age > age && std::ranges::count(sessions, each.backend, &Session::pid) > 0;
+  };
+  return std::ranges::any_of(fleet.wrappers, is_older_wrapper) ||
+         std::ranges::any_of(fleet.takers, is_older_taker);
+}
+
+}  // namespace
+
+std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect::Waiting& waiting) {
+  const std::string& kind = queue.settings.kind;
+  std::vector<Finding> found;
+  found.reserve(waiting.stalled.size() + 2);
+  for (const inspect::WaitingGroup& group : waiting.stalled) {
+    found.push_back(stall_of(kind, waiting, group));
+  }
+  if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
+  if (!waiting.is_defined && waiting.limit > 0) {
+    found.push_back(
+        {Severity::warn,
+         "waiting_unchecked",
+         kind,
+         {},
+         "waiting jobs are not checked",
+         "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN"});
+  } else if (waiting.is_defined && waiting.stalled.empty()) {
+    found.push_back({Severity::ok, "waiting", kind, {}, waiting_text(waiting.all)});
+  }
+  return found;
+}
+
+std::vector<Finding> examine_timeouts(inspect::QueueReader& reader, const presets::Queue& queue,
+                                      const Fleet& fleet, std::span<const Session> sessions) {
+  const std::string timeouts = inspect::QueueReader::section(queue, "timeouts");
+  if (timeouts.empty()) return {};
+  // The warning comes when four fifths of the time have passed.
+  const std::string query = fmt::format(
+      "SELECT id, {} AS restarted, date_part('epoch', started_at + timeout - now()) AS time_left"
+      " FROM ({}) AS job (id, started_at, timeout, restarted_at)"
+      " WHERE restarted_at IS NOT NULL OR started_at + timeout * 0.8 < now()"
+      " ORDER BY started_at + timeout, id LIMIT 1000",
+      inspect::seconds_since("restarted_at"), timeouts);
+  const std::string fix = inspect::QueueReader::section(queue, "timeout_fix");
+  std::map<std::string, Finding> found;
+  for (const nlohmann::json& row : reader.rows(queue, query)) {
+    const nlohmann::json& restarted = row.at("restarted");
+    const oncall::Seconds left = inspect::number_of(row, "time_left");
+    const bool is_twice =
+        restarted.is_number() && has_older_worker(fleet, sessions, restarted.get<double>());
+    if (!is_twice && (restarted.is_number() || !left)) continue;
+    Finding first{is_twice ? Severity::fail : Severity::warn,
+                  is_twice ? "runs_twice" : "timeout_near",
+                  queue.settings.kind,
+                  {},
+                  is_twice ? "the queue's own timeout has started job {} again, and its earlier "
+                             "worker may still be running it"
+                           : "the queue's own timeout will start job {} again in {}, even if it "
+                             "is still running",
+                  fix.substr(0, fix.find('\n'))};
+    first.id = inspect::text_of(row, "id");
+    first.text = fmt::format(fmt::runtime(first.text), first.id, duration_text(left.value_or(0)));
+    const auto [entry, is_new] = found.try_emplace(first.check, first);
+    if (!is_new) entry->second.subject = oncall::counted(++entry->second.count, "job");
+  }
+  std::vector<Finding> list;
+  list.reserve(found.size());
+  for (auto& entry : found) list.push_back(std::move(entry.second));
+  return list;
+}
+
+std::string waiting_text(const inspect::WaitingGroup& group) {
+  if (group.jobs == 0) return "no job is due";
+  const std::string wait = duration_text(group.oldest_wait);
+  if (group.jobs == 1) return "1 job is due; it has waited " + wait;
+  return fmt::format("{} jobs are due; the oldest has waited {}", group.jobs, wait);
+}
+
+}  // namespace ql3::cli::findings
