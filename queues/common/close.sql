@@ -1,5 +1,18 @@
 -- Drops what earlier revisions left, and sets the privileges. Default privileges open nothing.
 DO $$
+BEGIN
+  PERFORM set_config('ql3_preset.job_tables', ARRAY['@table@'::regclass::oid]::text, true),
+          set_config('ql3_preset.lost_a_reader', '', true),
+          set_config('ql3_preset.own_tables', array_agg(oid ORDER BY name)::text, true)
+     FROM (
+-- Include: objects
+          ) AS own
+    WHERE type = 'TABLE' AND place = @home_name@ AND name <> ALL (@retired_names@);
+END $$;
+
+-- Include: subscribers
+
+DO $$
 DECLARE
   jobs record;
   object record;
@@ -26,7 +39,6 @@ BEGIN
   END IF;
   IF @home_name@ <> @schema_name@ THEN
     REVOKE ALL ON SCHEMA @home@ FROM PUBLIC;
-    EXECUTE format('GRANT USAGE ON SCHEMA %I TO %s', @home_name@, workers);
   END IF;
 
   FOR object IN
@@ -69,9 +81,23 @@ BEGIN
     END LOOP;
   END LOOP;
 
--- Include: old-readers
   FOREACH statement IN ARRAY leftovers LOOP
     EXECUTE statement;
   END LOOP;
   PERFORM set_config('ql3_preset.workers', workers, true);
+END $$;
+
+-- Include: readers
+
+DO $$
+DECLARE
+  alias_key constant regclass := to_regclass(format('%I.@prefix@_alias_key', @home_name@));
+BEGIN
+  IF @home_name@ <> @schema_name@ THEN
+    EXECUTE format('GRANT USAGE ON SCHEMA %I TO %s', @home_name@, current_setting('ql3_preset.workers'));
+  END IF;
+  -- A former reader may have noted the key with which the alias view reads the running jobs.
+  IF current_setting('ql3_preset.lost_a_reader') = 'on' AND alias_key IS NOT NULL THEN
+    EXECUTE format('UPDATE %s SET key = gen_random_uuid()', alias_key);
+  END IF;
 END $$;

@@ -23,11 +23,14 @@ WITH objects AS MATERIALIZED (
              WHERE objoid = ANY (relations || functions) AND NOT starts_with(description, 'ql3 state ')
   UNION ALL SELECT concat(g.oid, ' ', g.xmin) FROM pg_trigger AS g, own, jobs
              WHERE tgrelid = ANY (relations) OR tgrelid = jobs.oid AND tgfoid = ANY (functions)
-  UNION ALL SELECT concat(nspowner, ' ', nspacl) FROM pg_namespace WHERE nspname = @home_name@
+  UNION ALL SELECT concat(nspowner, ' ', nspacl) FROM pg_namespace
+             WHERE nspname IN (@home_name@, @schema_name@)
   UNION ALL SELECT concat(p.oid, ' ', p.xmin) FROM pg_policy AS p, jobs WHERE polrelid = jobs.oid
-  UNION ALL SELECT rolname::text FROM pg_roles AS r, jobs
+  UNION ALL SELECT concat(rolname, ' ', has_table_privilege(r.oid, jobs.oid, 'SELECT'), ' ',
+                          has_table_privilege(r.oid, jobs.oid, 'INSERT, UPDATE'))
+              FROM pg_roles AS r, jobs
              WHERE relrowsecurity AND rolbypassrls
-               AND has_table_privilege(r.oid, jobs.oid, 'INSERT, UPDATE')
+               AND has_table_privilege(r.oid, jobs.oid, 'SELECT, INSERT, UPDATE')
 )
 SELECT oid AS keeper,
        (SELECT 'ql3 state ' || encode(sha256(convert_to(

@@ -1,10 +1,11 @@
--- Gathers the objects of an earlier attach where this one expects them. It notes their grants for
--- close.sql, and the former trigger's state (tgenabled, or empty) for the preset.
+-- Gathers the objects of an earlier attach where this one expects them. It notes them and their
+-- grants for close.sql, and the former trigger's state (tgenabled, or empty) for the preset.
 DO $$
 DECLARE
   object record;
   target name;
   grants jsonb := '[]';
+  tables oid[] := '{}';
   trigger record;
 BEGIN
   PERFORM set_config('ql3_preset.trigger_state', '', true);
@@ -22,6 +23,9 @@ BEGIN
                  WHERE d.defaclrole = object.owner AND d.defaclnamespace IN (0, object.namespace)
                    AND given.grantee = a.grantee AND given.privilege_type = a.privilege_type))));
 
+    IF object.type = 'TABLE' THEN
+      tables := tables || object.oid;
+    END IF;
     IF object.type <> 'INDEX' THEN
       EXECUTE format('GRANT ALL ON %s %s TO CURRENT_USER', replace(object.type, 'VIEW', 'TABLE'),
                      object.identity);
@@ -57,7 +61,8 @@ BEGIN
       END;
     END IF;
   END LOOP;
-  PERFORM set_config('ql3_preset.grants', grants::text, true);
+  PERFORM set_config('ql3_preset.grants', grants::text, true),
+          set_config('ql3_preset.old_tables', tables::text, true);
 
   -- CREATE TABLE IF NOT EXISTS must not adopt a table of another role: its triggers would run as us.
   SELECT c.oid::regclass AS identity INTO object

@@ -75,7 +75,9 @@ LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM FROM pg_class AS c
     WHERE oid = '@home@.@records@'::regclass
-      AND relchecks = 0 AND NOT (relhastriggers OR relhasrules OR relforcerowsecurity)
+      AND relchecks = 0 AND NOT (relhasrules OR relforcerowsecurity)
+      AND NOT EXISTS (SELECT FROM pg_trigger
+                       WHERE tgrelid = c.oid AND tgfoid <> '@home@.@prefix@_replicated()'::regprocedure)
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
                          AND (indisunique OR indisexclusion OR indexprs IS NOT NULL))
       AND @records_fit@;

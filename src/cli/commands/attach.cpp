@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/command.hpp"
+#include "cli/control/other_tools.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/presets/attach_options.hpp"
@@ -227,6 +228,11 @@ Run declare_attach(CLI::App& app) {
                                options->for_relation);
     }
     presets::attach_preset(options->database, queue, options->consent);
+    if (!options->consent.dry_run) {
+      Connection connection(connection_to(options->database));
+      watch::advise_on_schema_tools(connection);
+      watch::warn_of_lost_dumps(connection);
+    }
     return static_cast<int>(done);
   };
 }

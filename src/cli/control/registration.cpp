@@ -1,12 +1,17 @@
 // The objects that "ql3 watch" adds to the queue's database.
 #include "cli/control/registration.hpp"
 
-#include <fmt/format.h>
+#include <algorithm>
+#include <set>
+
+#include <fmt/ranges.h>
 
 #include "cli/command.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/control/script.hpp"
+#include "cli/presets/queue.hpp"
 #include "cli/presets/quoting.hpp"
+#include "client/store_error.hpp"
 #include "core/names.hpp"
 
 namespace ql3::cli::watch {
@@ -24,6 +29,9 @@ constexpr const char* shared_move_script =
     ;
 constexpr const char* shared_objects_script =
 #include "cli/control/sql/shared_objects.sql.inc"
+    ;
+constexpr const char* shared_tables_script =
+#include "cli/control/sql/shared_tables.sql.inc"
     ;
 constexpr const char* shared_aliases_script =
 #include "cli/control/sql/shared_aliases.sql.inc"
@@ -45,7 +53,7 @@ WITH objects AS (
       OR relkind = 'v' AND relname = 'ql3_watch_audit'
   UNION ALL
   SELECT pronamespace, proname, proowner, prosrc FROM pg_proc
-   WHERE proname ~ '^ql3_watch_(apply|digest|guard|log)$')
+   WHERE proname ~ '^ql3_watch_(apply|digest|guard|log|replicated)$')
 SELECT n.nspname, pg_get_userbyid(owner), bool_or(name = 'ql3_watch_sources'),
        coalesce(max(substring(body FROM '-- Revision: ([0-9]{1,6})')::int), 1), count(*)
   FROM objects JOIN pg_namespace AS n ON n.oid = home
@@ -64,13 +72,15 @@ struct SharedHome {
 std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles) {
   constexpr int objects_of_revision_1 = 6;
   constexpr int objects_of_revision_2 = 12;
+  constexpr int objects_of_revision_3 = 13;
   const Result rows = query_pinned(queue, shared_homes_query);
   std::vector<SharedHome> homes;
   for (int row = 0; row < rows.rows(); ++row) {
     SharedHome home{std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
                     rows.boolean(row, 2), static_cast<int>(rows.integer(row, 3))};
+    const int wanted = home.revision == 2 ? objects_of_revision_2 : objects_of_revision_3;
     home.is_damaged = home.revision == 1 ? rows.integer(row, 4) != objects_of_revision_1
-                                         : rows.integer(row, 4) < objects_of_revision_2;
+                                         : rows.integer(row, 4) < wanted;
     const std::string obstacle = login_obstacle(queue, home.owner);
     if (obstacle.empty()) {
       homes.push_back(std::move(home));
@@ -121,6 +131,39 @@ int installed_revision_in(Connection& queue, const std::string& schema) {
   return 0;
 }
 
+// The shared tables describe the jobs of every source in their schema. A table is found by name,
+// because the login may lack USAGE on the schema of another source.
+std::string note_job_tables(Connection& queue, const SourceName& added, const SharedPlace& place) {
+  std::vector<SourceName> sources = registered_sources(queue);
+  std::erase_if(sources, [&](const SourceName& each) {
+    return each.kind == added.kind || (each.schema != presets::sql_identifier(place.home) &&
+                                       each.schema != presets::sql_identifier(place.schema));
+  });
+  sources.push_back(added);
+  std::vector<std::string> names;
+  std::set<std::string> preset_kinds;
+  for (const SourceName& source : sources) {
+    if (source.is_preset && source.job_table.empty()) {
+      preset_kinds.insert(source.kind);
+    } else {
+      names.push_back(name_parts(source.is_preset ? source.job_table : source.view));
+    }
+  }
+  if (!preset_kinds.empty()) {
+    for (const presets::Queue& each : presets::detect_queues(queue)) {
+      if (each.installed_revision == 0 || !preset_kinds.contains(each.settings.kind)) continue;
+      names.push_back(fmt::format("ARRAY[{}, {}]", presets::sql_literal(each.schema),
+                                  presets::sql_literal(each.preset.table)));
+    }
+  }
+  return fmt::format(R"(
+SELECT FROM set_config('ql3_preset.job_tables', ARRAY(
+  SELECT c.oid FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+   WHERE ARRAY[nspname, relname]::text[] IN ({}))::text, true);
+)",
+                     names.empty() ? "NULL" : fmt::to_string(fmt::join(names, ", ")));
+}
+
 void remove_shared(Connection& queue, const std::string& home, const std::string& owner,
                    const std::string& kind) {
   queue.run(registration_start + set_local_role(owner) +
@@ -136,19 +179,35 @@ void remove_shared(Connection& queue, const std::string& home, const std::string
 std::string registration_script(Connection& queue, const SourceName& source) {
   require_safe_login(queue, source);
   const SharedPlace place = place_of(queue, source);
-  const ScriptValues values = {{"home", presets::sql_identifier(place.home)},
-                               {"home_name", presets::sql_literal(place.home)},
-                               {"schema", presets::sql_identifier(place.schema)},
-                               {"schema_name", presets::sql_literal(place.schema)},
-                               {"revision", std::to_string(shared_revision)}};
+  const int installed = installed_revision_in(queue, place.home);
+  ScriptValues values = {
+      {"home", presets::sql_identifier(place.home)},
+      {"home_name", presets::sql_literal(place.home)},
+      {"schema", presets::sql_identifier(place.schema)},
+      {"schema_name", presets::sql_literal(place.schema)},
+      {"prefix", "ql3_watch"},
+      {"revision", std::to_string(shared_revision)},
+      {"installed_revision",
+       std::to_string(std::max(installed, installed_revision_in(queue, place.schema)))}};
   std::string script = registration_start + set_local_role(place.owner);
-  const auto add = [&](const char* text) { script += "\n" + fill_script(text, values); };
-  if (installed_revision_in(queue, place.home) <= shared_revision) {
+  const auto add = [&](std::string_view text) { script += "\n" + fill_script(text, values); };
+  const auto note_tables = [&](const char* setting) {
+    values["tables"] = setting;
+    add(shared_tables_script);
+  };
+  if (installed <= shared_revision) {
     const bool is_separate = place.home != place.schema;
     if (is_separate) add(shared_move_script);
+    note_tables("old_tables");
     add(shared_objects_script);
     if (is_separate) add(shared_aliases_script);
+    note_tables("own_tables");
+    add(presets::common_template("subscribers"));
     add(shared_privileges_script);
+    script += note_job_tables(queue, source, place);
+    // An upgrade knows only the schema of the shared tables, and must still grant its use.
+    if (place.home.starts_with("ql3_watch_")) values["schema_name"] = "''";
+    add(presets::common_template("readers"));
   }
   return script + fmt::format(R"(
 INSERT INTO {}.ql3_watch_sources VALUES ('{}', {}, {}, {})
@@ -159,9 +218,24 @@ COMMIT;
                               presets::sql_literal(source.transition), source.is_preset);
 }
 
+void register_source(Connection& queue, const SourceName& source) {
+  // Running watchers lock the shared tables in several orders, so the script can deadlock.
+  constexpr int tries_max = 5;
+  const std::string script = registration_script(queue, source);
+  for (int tries = 1;; ++tries) {
+    try {
+      queue.run(script, act_limit);
+      return;
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::conflict || tries == tries_max) throw;
+    }
+  }
+}
+
 std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
   const SharedPlace place = place_of(queue, source);
-  if (installed_revision_in(queue, place.home) >= shared_revision) return {};
+  constexpr int last_revision_with_new_tables = 2;
+  if (installed_revision_in(queue, place.home) >= last_revision_with_new_tables) return {};
   // Publications of a schema have a catalog only since PostgreSQL 15.
   const Result has_schemas =
       query_pinned(queue, "SELECT to_regclass('pg_publication_namespace') IS NOT NULL");

@@ -9,8 +9,9 @@
 
 namespace ql3::cli::watch {
 
-// Of the files in sql/. Revision 1 has no shared results or logs.
-inline constexpr int shared_revision = 2;
+// Of the files in sql/. Revision 1 has no shared results or logs. Revision 3 adds no table; it
+// lets pg_dump read the tables, and a subscriber receive them.
+inline constexpr int shared_revision = 3;
 
 // The schema, view and transition are quoted for SQL. A kind has only letters, digits and
 // underscores.
@@ -26,6 +27,7 @@ struct SourceName {
   bool is_damaged = false;        // one of the shared objects is missing
   bool has_holders = false;       // the view is that of --table, whose records list holders
   bool reads_names = false;       // the view is that of a form without a trigger
+  std::string job_table = {};     // quoted; of a preset that is about to be registered
 
   bool is_shared() const { return revision >= 2; }
 };
@@ -33,6 +35,9 @@ struct SourceName {
 // One transaction, which can be repeated. It also upgrades and repairs the shared objects. Throws
 // StoreError if the login is too privileged for the source.
 std::string registration_script(Connection& queue, const SourceName& source);
+
+// Runs that script.
+void register_source(Connection& queue, const SourceName& source);
 
 // A publication that would send new shared tables to its subscribers, or an empty string.
 std::string publication_of_new_tables(Connection& queue, const SourceName& source);

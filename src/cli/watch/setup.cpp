@@ -8,6 +8,7 @@
 
 #include <fmt/ranges.h>
 
+#include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
@@ -33,7 +34,10 @@ class SourceSetup {
       if (!request_.consent.dry_run) summary_.print(queue_);
       if (!agreed(request_.consent, "make these changes")) return {};
     }
-    if (!request_.consent.dry_run) perform({false, true});
+    if (!request_.consent.dry_run) {
+      if (perform({false, true})) advise_on_schema_tools(queue_);
+      warn_of_lost_dumps(queue_);
+    }
     std::vector<SourceName> sources = registered();
     std::erase_if(sources, [&](const SourceName& source) { return !is_selected(source.kind); });
     if (sources.empty()) throw_nothing_found();
@@ -156,13 +160,15 @@ class SourceSetup {
 
   static SourceName name_of(const presets::Queue& queue) {
     const std::string schema = presets::sql_identifier(queue.schema);
+    SourceName source{queue.settings.kind, schema, schema + "." + queue.preset.view,
+                      schema + "." + queue.preset.transition, true};
+    source.job_table = schema + "." + presets::sql_identifier(queue.preset.table);
     if (queue.preset.declared) {  // It has no aliases.
       const std::string home = presets::sql_identifier(queue.home());
-      return {queue.settings.kind, schema, home + "." + queue.preset.source_name(),
-              home + "." + queue.preset.requeue_name(), true};
+      source.view = home + "." + queue.preset.source_name();
+      source.transition = home + "." + queue.preset.requeue_name();
     }
-    return {queue.settings.kind, schema, schema + "." + queue.preset.view,
-            schema + "." + queue.preset.transition, true};
+    return source;
   }
 
   void attach(const presets::Queue& queue, const Consent& consent) {
@@ -262,13 +268,11 @@ class SourceSetup {
     } else {
       presets::require_room_for(registrations_.value().size() + 1);
     }
-    const std::string script =
-        bridged_
-            ? registration_script(queue_, source)
-            : fmt::format(
-                  "SELECT ql3.ql3_attach_source('{}', {}, {});\n", source.kind,
-                  presets::sql_literal(source.view),
-                  presets::sql_literal(source.transition + "(text,text,timestamptz,text,jsonb)"));
+    const std::string with_extension =
+        fmt::format("SELECT ql3.ql3_attach_source('{}', {}, {});\n", source.kind,
+                    presets::sql_literal(source.view),
+                    presets::sql_literal(source.transition + "(text,text,timestamptz,text,jsonb)"));
+    if (bridged_) require_safe_login(queue_, source);
     if (summarizes(consent)) {
       const std::string step = bridged_ ? "registers it in small tables named ql3_watch_*"
                                         : "registers it with the extension";
@@ -276,9 +280,13 @@ class SourceSetup {
         summary_.add({source.kind, source.kind + ", in the view " + source.view, {step}});
       }
     } else if (consent.dry_run) {
-      fmt::print("\n{}", script);
+      fmt::print("\n{}", bridged_ ? registration_script(queue_, source) : with_extension);
     } else {
-      queue_.run(script, act_limit);
+      if (bridged_) {
+        register_source(queue_, source);
+      } else {
+        queue_.run(with_extension, act_limit);
+      }
       registrations_.value().push_back(source);
     }
     return true;

@@ -15,10 +15,11 @@ void upgrade_shared_objects(const SetupRequest& request) {
   for (const SourceName& source : registered_sources(queue, &obstacles)) {
     const bool is_outdated = source.revision < shared_revision;
     if ((!is_outdated && !source.is_damaged) || !schemas.insert(source.schema).second) continue;
-    const std::string problem =
-        fmt::format("the tables of \"ql3 watch\" in schema {} {}", source.schema,
-                    source.is_damaged ? "are incomplete"
-                                      : "are too old to share results and logs between hosts");
+    const std::string problem = fmt::format(
+        "the tables of \"ql3 watch\" in schema {} {}", source.schema,
+        source.is_damaged    ? "are incomplete"
+        : source.is_shared() ? "are too old to be safe for pg_dump and logical replication"
+                             : "are too old to share results and logs between hosts");
     const std::string publication = publication_of_new_tables(queue, source);
     if (!publication.empty() && !request.allow_published) {
       log::warn(
@@ -28,7 +29,7 @@ void upgrade_shared_objects(const SetupRequest& request) {
     } else if (request.consent.dry_run) {
       fmt::print("\n{}", registration_script(queue, source));
     } else if (request.consent.yes) {
-      queue.run(registration_script(queue, source), act_limit);
+      register_source(queue, source);
       log::info("updated the tables of \"ql3 watch\" for schema {}", source.schema);
     } else {
       log::warn("{}; run \"ql3 watch --yes\" to update them", problem);

@@ -32,7 +32,8 @@ BEGIN
   DROP TABLE IF EXISTS @home@.ql3_watch_holds, @home@.ql3_watch_sightings, @home@.ql3_watch_presence,
     @home@.ql3_watch_reports, @home@.ql3_watch_history, @home@.ql3_watch_events, @home@.ql3_watch_sources;
   DROP FUNCTION IF EXISTS @home@.ql3_watch_apply(text, jsonb, text), @home@.ql3_watch_guard(),
-    @home@.ql3_watch_digest(record), @home@.ql3_watch_log(text, jsonb[], jsonb);
+    @home@.ql3_watch_digest(record), @home@.ql3_watch_log(text, jsonb[], jsonb),
+    @home@.ql3_watch_replicated();
   IF starts_with(@home_name@, 'ql3_watch_') THEN
     BEGIN
       DROP SCHEMA @home@;

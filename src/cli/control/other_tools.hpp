@@ -1,0 +1,25 @@
+// What a setup means for the other tools that work on the queue's database.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/connection.hpp"
+
+namespace ql3::cli::watch {
+
+// A login that can read all of the application's tables, but not all of ql3's.
+struct LostDump {
+  std::string role;
+  std::string grants;  // the SQL that lets it run pg_dump again
+};
+
+// Reads only the system catalogs.
+std::vector<LostDump> find_lost_dumps(Connection& queue);
+
+void warn_of_lost_dumps(Connection& queue);
+
+// If the database belongs to a Rails application, logs the line that keeps ql3 out of schema.rb.
+void advise_on_schema_tools(Connection& queue);
+
+}  // namespace ql3::cli::watch
