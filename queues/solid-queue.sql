@@ -25,12 +25,10 @@
 -- or host that never returns, start it with "ql3 run --presume-dead 60s -- bin/jobs".
 -- Timeout: Solid Queue still fails a live job whose process sends no heartbeat for
 -- process_alive_threshold (5 minutes). Under --presume-dead, raise it if workers can stall that long.
--- Limitation: if only a forked worker dies, Solid Queue's supervisor may fail its jobs with
--- ProcessExitError before ql3 sees them. Those jobs stay failed.
+-- If a forked worker is killed, Solid Queue fails its jobs with ProcessExitError. ql3 retries them
+-- only if the worker ran under "ql3 run".
 -- Limitation: SQL cannot read retry_on or a job's concurrency limit. Use --max-deaths. A delayed or
 -- failed job returns its concurrency slot only if none is free; otherwise the slot expires.
--- Rails: a schema.rb dumped from this database lists the ql3 extension, which only a superuser can
--- create. Dump the schema from a database without ql3, or delete the ql3 entries.
 
 -- Define: event
 INSERT
@@ -44,11 +42,12 @@ NEW.process_id::pg_catalog.text
 -- Define: record
 INSERT INTO @home@.@records@
       SELECT NEW.id, pg_catalog.statement_timestamp(), pg_catalog.statement_timestamp(), worker[2],
-             pg_catalog.date_part('epoch', NEW.created_at)
+             pg_catalog.date_part('epoch', NEW.created_at), NEW.job_id, NEW.process_id
        WHERE @reparse@
           ON CONFLICT (claim_id) DO UPDATE
          SET listed_at = excluded.listed_at, taken_at = excluded.taken_at,
-             incarnation = excluded.incarnation, claimed_at = excluded.claimed_at
+             incarnation = excluded.incarnation, claimed_at = excluded.claimed_at,
+             job_id = excluded.job_id, process_id = excluded.process_id
 
 -- Whether the record a is of the claim c. IDs are reused after a restore.
 -- Define: is_current
@@ -77,6 +76,32 @@ operation = 'DELETE' AND to_jsonb(OLD) ->> 'finished_at' IS NOT NULL
 
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)
+AND NOT EXISTS (SELECT FROM @process_exit@ AND a.taken_at > now() - interval '7 days' OFFSET 0)
+
+-- The failure f, if the supervisor wrote it when the process of the claim a had died. An error that
+-- a job raises has a backtrace. Both times are by the application's clock.
+-- Define: process_exit
+@schema@.solid_queue_failed_executions AS f
+                 WHERE f.job_id = a.job_id AND date_part('epoch', f.created_at) >= a.claimed_at
+                   AND f.error ~ '(?<!\\)"exception_class": ?"SolidQueue::Processes::ProcessExitError"'
+                   AND f.error ~ '(?<!\\)"backtrace": ?null'
+
+-- The supervisor notices a killed worker within a second, which is often before ql3 does. Such a job is
+-- still listed as that claim, once the wrapper has seen the end of the process that the error names.
+-- Release 1.0 can fail a claim that ql3 has just requeued, so the job must have no other state.
+-- Define: failed_claims
+SELECT a.job_id, a.claim_id, a.listed_at, a.taken_at, a.claimed_at, a.incarnation, f.pid, i.incarnation_host,
+               CASE WHEN i.incarnation_state = 'exited' THEN 'exited' ELSE 'child_exited' END AS state,
+               CASE WHEN i.incarnation_state = 'exited' THEN i.incarnation_status END AS wait_status
+          FROM @home@.@records@ AS a
+         CROSS JOIN LATERAL (SELECT substring(f.error FROM 'pid=([0-9]{1,9})')::integer
+                               FROM @process_exit@ OFFSET 0) AS f (pid)
+          JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+         WHERE (i.incarnation_state = 'exited' AND a.taken_at <= i.incarnation_ended_at AND f.pid IS NOT NULL
+                OR EXISTS (SELECT FROM @home@.@prefix@_child_exits AS e
+                            WHERE (e.incarnation, e.is_session, e.pid) = (a.incarnation, false, f.pid)
+                              AND e.ended_at >= a.taken_at))
+           AND @home@.@prefix@_is_only_failed(a.job_id, a.claim_id, a.process_id, f.pid)
 
 -- Define: names_pids
 true
@@ -115,6 +140,12 @@ SELECT c.job_id::bigint,
   LEFT JOIN @home@.@records@ AS a ON @is_current@
   LEFT JOIN @schema@.solid_queue_processes AS p ON p.id = c.process_id
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
+ UNION ALL
+SELECT x.job_id, x.claim_id, 'claimed', x.listed_at, x.listed_at, NULL, NULL, x.listed_at, NULL,
+       x.incarnation, x.state, x.wait_status, x.incarnation_host,
+       (SELECT (SELECT class_name::text FROM @schema@.solid_queue_jobs WHERE id = x.job_id)
+          FROM (SELECT NULL::text AS class_name) AS if_the_table_has_none)
+  FROM (@failed_claims@) AS x
 
 -- Define: start_recording
 @taken_trigger@
@@ -126,6 +157,7 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
   claim record;
   job record;
   app_now timestamp;
+  was_failed boolean := false;  -- by Solid Queue's supervisor
 
 -- Define: lock_attempt
   SELECT c.created_at::timestamp,
@@ -137,16 +169,31 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
            (SELECT a.listed_at FROM @home@.@records@ AS a WHERE @is_current@), @attached_at@)
      FOR UPDATE;
   IF NOT FOUND THEN
-    RETURN false;
+    -- A user's retry or discard takes this lock too.
+    PERFORM FROM @schema@.solid_queue_failed_executions WHERE job_id = judged_id::bigint FOR UPDATE;
+    SELECT to_timestamp(x.claimed_at) AT TIME ZONE 'UTC' AS created_at, x.taken_at INTO claim
+      FROM (@failed_claims@) AS x
+     WHERE FOUND AND (x.job_id, x.claim_id, x.listed_at) = (judged_id::bigint, judged_run::bigint, judged_lost_at);
+    IF NOT FOUND THEN
+      RETURN false;
+    END IF;
+    was_failed := true;
   END IF;
   -- Release 1.0 writes the job before its claim, so waiting here could deadlock with a live worker.
   SELECT id::bigint, queue_name::text, priority::integer, concurrency_key::text INTO STRICT job
     FROM @schema@.solid_queue_jobs WHERE id = judged_id::bigint FOR UPDATE NOWAIT;
 
 -- After its first death a job is ready again and keeps its concurrency slot, as when a worker shuts
--- down. The delay is 10 seconds after the second death, and doubles up to an hour.
+-- down. The delay is 10 seconds after the second death, and doubles up to an hour. A job that Solid
+-- Queue has failed has lost its slot. It is scheduled, so that the dispatcher, which knows the limit,
+-- gets it a new one.
 -- Define: change_job
   DELETE FROM @table@ WHERE id = judged_run::bigint;
+  -- Without its job, the record matches no failure any more.
+  UPDATE @home@.@records@ SET job_id = NULL WHERE claim_id = judged_run::bigint;
+  IF was_failed AND NOT death.failed THEN
+    DELETE FROM @schema@.solid_queue_failed_executions WHERE job_id = job.id;
+  END IF;
   -- A late write whose snapshot lacks the fence then fails to serialize.
   UPDATE @schema@.solid_queue_jobs SET priority = priority WHERE id = job.id AND @has_fence@;
   fate := CASE WHEN death.failed THEN 'failed'
@@ -165,7 +212,7 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
                                'backtrace', '[]'::jsonb)::text,
             app_now)
         ON CONFLICT DO NOTHING;
-  ELSIF death.deaths <= 1 THEN
+  ELSIF death.deaths <= 1 AND NOT (was_failed AND job.concurrency_key IS NOT NULL) THEN
     INSERT INTO @schema@.solid_queue_ready_executions (job_id, queue_name, priority, created_at)
     VALUES (job.id, job.queue_name, job.priority, app_now)
         ON CONFLICT DO NOTHING;
@@ -173,11 +220,12 @@ SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timesta
     INSERT INTO @schema@.solid_queue_scheduled_executions
            (job_id, queue_name, priority, scheduled_at, created_at)
     VALUES (job.id, job.queue_name, job.priority,
-            app_now + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second',
+            app_now + CASE WHEN death.deaths > 1 THEN least(10 * 2 ^ least(death.deaths - 2, 9), 3600)
+                           ELSE 0 END * interval '1 second',
             app_now)
         ON CONFLICT DO NOTHING;
   END IF;
-  IF fate <> 'requeued' THEN
+  IF fate <> 'requeued' AND NOT was_failed THEN
     PERFORM @home@.@prefix@_release_slot(job.concurrency_key, app_now);
   END IF;
 
@@ -194,14 +242,34 @@ CREATE TABLE IF NOT EXISTS @home@.@prefix@_attempts (
   taken_at    timestamptz,  -- NULL for a claim that is older than the trigger
   incarnation text COLLATE "C"
 );
-ALTER TABLE @home@.@records@ ADD COLUMN IF NOT EXISTS claimed_at double precision;
+ALTER TABLE @home@.@records@
+  ADD COLUMN IF NOT EXISTS claimed_at double precision,
+  ADD COLUMN IF NOT EXISTS job_id     bigint,
+  ADD COLUMN IF NOT EXISTS process_id bigint;
 
 -- The records of revision 2 are current while its trigger fires.
 UPDATE @home@.@records@ AS a SET claimed_at = date_part('epoch', c.created_at)
   FROM @table@ AS c
  WHERE c.id = a.claim_id AND a.claimed_at IS NULL
    AND current_setting('ql3_preset.trigger_state') IN ('O', 'A');
-DELETE FROM @home@.@records@ AS a WHERE NOT EXISTS (SELECT FROM @table@ AS c WHERE @is_current@);
+DELETE FROM @home@.@records@ AS a
+ WHERE NOT EXISTS (SELECT FROM @table@ AS c WHERE @is_current@)
+   AND NOT EXISTS (SELECT FROM @process_exit@);
+UPDATE @home@.@records@ AS a SET job_id = c.job_id, process_id = c.process_id
+  FROM @table@ AS c WHERE @is_current@ AND a.job_id IS NULL;
+
+-- Whether this was the job's last claim, by this PID, and nothing but the failure has followed.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_only_failed(job bigint, claim bigint, process bigint, its_pid integer)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM @schema@.solid_queue_jobs AS j WHERE j.id = job AND to_jsonb(j) ->> 'finished_at' IS NULL)
+     AND NOT EXISTS (SELECT FROM @table@ WHERE job_id = job
+                     UNION ALL SELECT FROM @schema@.solid_queue_ready_executions WHERE job_id = job
+                     UNION ALL SELECT FROM @schema@.solid_queue_scheduled_executions WHERE job_id = job
+                     UNION ALL SELECT FROM @schema@.solid_queue_blocked_executions WHERE job_id = job
+                     UNION ALL SELECT FROM @home@.@records@ WHERE job_id = job AND claim_id > claim
+                     UNION ALL SELECT FROM @schema@.solid_queue_processes WHERE id = process AND pid <> its_pid);
+END $$;
 
 -- Include: record
 
