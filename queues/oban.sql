@@ -2,10 +2,10 @@
 -- Print its SQL with: ql3 attach --preset oban --dry-run
 --
 -- Revision: 5
--- Releases: Oban 2 for Elixir, migration 9 and later
+-- Releases: Oban 2 for Elixir from migration 9, and Oban for Python from 0.6
 -- Schema: public
 -- Table: oban_jobs
--- Columns: oban_jobs id:integer state attempt:integer max_attempts:integer worker errors:jsonb[]
+-- Columns: oban_jobs id:integer state attempt:integer max_attempts:integer worker errors:jsonb[]|jsonb
 -- Columns: oban_jobs attempted_at:timestamp attempted_by:text[] inserted_at:timestamp
 -- Columns: oban_jobs scheduled_at discarded_at
 -- Records: ql3_oban_attempts
@@ -18,8 +18,8 @@
 -- Timeout: the Lifeline plugin, if enabled, still restarts a live job after rescue_after (1 hour).
 -- Once every node has --presume-dead, raise it above your longest job.
 -- Limitation: SQL cannot call a worker's backoff/1. A job is requeued immediately after its first
--- death, and with Oban's default backoff after that. Only Oban.Notifiers.Postgres receives the
--- wake-up notification.
+-- death, and with Oban's default backoff after that. In Elixir, only Oban.Notifiers.Postgres
+-- receives the wake-up notification.
 
 -- Define: later_columns
 , incarnation_host text
@@ -74,7 +74,7 @@ j.attempted_at AT TIME ZONE 'UTC'
 
 -- Define: lock_attempt
   UPDATE @table@
-     SET errors = array_append(errors, ql3_error)
+     SET errors = errors || ql3_error  -- an array in Elixir, and a JSON array in Python
    WHERE id = judged_id::bigint AND state = 'executing'
      AND attempt = judged_run::integer AND attempted_at AT TIME ZONE 'UTC' = judged_lost_at
   RETURNING id::bigint, queue::text, attempt::integer, max_attempts::integer INTO job;

@@ -1,5 +1,5 @@
     -- The required columns that the queue's tables lack, or have with another type.
-    SELECT string_agg(replace(wanted, ':', ' of type '), ', ')
+    SELECT string_agg(replace(replace(wanted, ':', ' of type '), '|', ' or '), ', ')
       FROM unnest('{@columns@}'::text[]) AS wanted
      WHERE NOT EXISTS (
              SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
@@ -15,6 +15,7 @@
                         WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
                         WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
                         WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
-                        ELSE ARRAY[to_regtype(split_part(wanted, ':', 2))::oid]
+                        ELSE ARRAY(SELECT to_regtype(name)::oid
+                                     FROM unnest(string_to_array(split_part(wanted, ':', 2), '|')) AS name)
                       END)
              OFFSET 0)

@@ -4,10 +4,13 @@
 #include <string_view>
 #include <utility>
 
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/queue.hpp"
+#include "cli/presets/quoting.hpp"
 #include "cli/presets/table/installed.hpp"
+#include "cli/presets/template.hpp"
 #include "core/limits.hpp"
 #include "core/names.hpp"
 
@@ -17,30 +20,26 @@ namespace {
 
 constexpr auto detection_limit = std::chrono::seconds(30);
 
-// Every operator has an exact match in pg_catalog, so the search path cannot replace it.
 constexpr const char* job_tables_query = R"(
+SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT n.nspname, pg_catalog.pg_get_userbyid(t.relowner),
-       $2::text[] OPERATOR(pg_catalog.<@) ARRAY(
-         SELECT (c.relname::text || '.' || a.attname::text) COLLATE "default"
-           FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid
-          WHERE c.relnamespace = n.oid AND c.relkind IN ('r', 'p')
-            AND c.relname = ANY (ARRAY(SELECT pg_catalog.split_part(wanted, '.', 1)::name
-                                         FROM pg_catalog.unnest($2::text[]) AS wanted))),
+       ({}) IS NULL,
        t.oid = ANY (ARRAY(
          SELECT pg_catalog.unnest(ARRAY[i.indrelid,
                                         pg_catalog.pg_partition_root(i.indrelid::regclass)::oid])
            FROM pg_catalog.pg_index AS i JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
-          WHERE pg_catalog.starts_with(c.relname::text, nullif($3::text, '')))) IS TRUE,
+          WHERE pg_catalog.starts_with(c.relname::text, nullif({}, '')))) IS TRUE,
        home.nspname, pg_catalog.pg_get_userbyid(f.proowner), t.oid
   FROM pg_catalog.pg_class AS t
   JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace
   LEFT JOIN pg_catalog.pg_trigger AS g ON g.tgrelid = t.oid AND g.tgname = 'ql3_taken'
   LEFT JOIN pg_catalog.pg_proc AS f ON f.oid = g.tgfoid
   LEFT JOIN pg_catalog.pg_namespace AS home ON home.oid = f.pronamespace
- WHERE t.relname = $1::name AND t.relkind IN ('r', 'p') AND n.nspname::text !~ '^pg_'
+ WHERE t.relname = {}::name AND t.relkind IN ('r', 'p') AND n.nspname::text !~ '^pg_'
  ORDER BY n.nspname)";
 
 // Transitions ($1) first, then their aliases ($2), which are the transitions of older revisions.
+// Every operator has an exact match in pg_catalog, so the search path cannot replace it.
 constexpr const char* transitions_query = R"(
 SELECT n.nspname, f.proname = $2::name, pg_catalog.pg_get_userbyid(f.proowner),
        pg_catalog.obj_description(f.oid, 'pg_proc'),
@@ -65,11 +64,13 @@ struct Installation {
 };
 
 std::vector<FoundTable> find_job_tables(Connection& connection, const Preset& preset) {
-  std::vector<std::string> columns;
-  columns.reserve(preset.columns.size());
-  for (const std::string& each : preset.columns) columns.push_back(each.substr(0, each.find(':')));
-  const Parameter parameters[] = {preset.table, array_parameter(columns), preset.index_name};
-  const Result rows = connection.query(job_tables_query, parameters, detection_limit);
+  const std::string misfits = fill_script(
+      common_template("misfits"),
+      {{"columns", fmt::to_string(fmt::join(preset.columns, ", "))}, {"schema_name", "n.nspname"}});
+  const Result rows =
+      connection.query_script(fmt::format(job_tables_query, misfits, sql_literal(preset.index_name),
+                                          sql_literal(preset.table)),
+                              detection_limit);
   std::vector<FoundTable> tables;
   for (int row = 0; row < rows.rows(); ++row) {
     Queue queue = assumed_queue(preset, std::string(rows.text(row, 0)));
