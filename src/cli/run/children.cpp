@@ -25,6 +25,21 @@ bool has_ended(const ProcessKey& process) {
   return kill(process.first, 0) != 0 && errno == ESRCH;
 }
 
+// The workers that a process manager starts are recognized by their database connections. The port
+// tells those from a download by git or ffmpeg. A worker may use a pooler that the wrapper does
+// not.
+bool may_use_database(const std::string& process) {
+  const auto sockets = open_sockets(process);
+  const auto is_private = [](const OpenSocket& each) { return each.is_local && !each.is_stdio; };
+  if (!sockets || std::ranges::any_of(*sockets, is_private)) return true;
+  const std::set<int> ports = remote_ports(process, *sockets);
+  if (ports.empty()) return false;
+  std::set<int> database_ports =
+      remote_ports("self", open_sockets("self").value_or(std::vector<OpenSocket>()));
+  database_ports.insert({5432, 6432, 6543});  // PostgreSQL, PgBouncer and Supavisor
+  return std::ranges::any_of(ports, [&](int port) { return database_ports.contains(port); });
+}
+
 }  // namespace
 
 bool Children::can_see() { return own_proc_entry() == std::to_string(getpid()); }
@@ -38,6 +53,11 @@ void Children::scan() {
     if (!entry.ended && !living_.contains(key_of(entry))) adopt(entry, now);
   }
   for (const ProcessEntry& entry : tree) classify(entry, now);
+  pool_can_hold_jobs_ =
+      pool_can_hold_jobs_ || std::ranges::any_of(living_, [&](const auto& each) {
+        return each.second.is_pooled && (is_copy_of_worker(each.second) ||
+                                         may_use_database(std::to_string(each.first.first)));
+      });
   confirm_exits();
   scanned_at_ = now;
 }
@@ -80,6 +100,19 @@ void Children::classify(const ProcessEntry& entry, Clock::Time now) {
   };
   child.is_pooled = entry.forked || std::ranges::any_of(living_, is_twin);
   forks_ = forks_ || child.is_pooled;
+}
+
+// A child of Celery or of a shell script may get its job through a pipe. It runs the program of the
+// process that took the job, which is the wrapper's command or has a database connection. Erlang's
+// resolver inet_gethost forks too, and does neither.
+bool Children::is_copy_of_worker(const Child& child) const {
+  for (const auto& [key, other] : living_) {
+    if (!child.ancestors.contains(key.first)) continue;
+    const std::string name = std::to_string(key.first);
+    if (proc_entry_link(name, "exe") != child.program) continue;
+    if (other.parent == getpid() || may_use_database(name)) return true;
+  }
+  return false;
 }
 
 // An exit waits for one more scan, because a scan can miss an orphan that is being moved.

@@ -44,6 +44,8 @@ class Children {
   const std::map<ProcessKey, Child>& living() const { return living_; }
   // Whether the worker has ever had a pool of processes.
   bool forks() const { return forks_; }
+  // Whether a process of that pool could hold a job. The copies of a helper program cannot.
+  bool pool_can_hold_jobs() const { return pool_can_hold_jobs_; }
 
   // The processes that have ended, and have left no descendant that could still run their jobs.
   const std::vector<ChildExit>& exits() const { return exits_; }
@@ -54,6 +56,7 @@ class Children {
   void drop_ended();
   void adopt(const ProcessEntry& entry, Clock::Time now);
   void classify(const ProcessEntry& entry, Clock::Time now);
+  bool is_copy_of_worker(const Child& child) const;
 
   std::map<ProcessKey, Child> living_;
   std::vector<ChildExit> unconfirmed_;
@@ -62,6 +65,7 @@ class Children {
   Clock::Time scanned_at_ = {};
   Clock::Time previous_scan_end_ = {};
   bool forks_ = false;
+  bool pool_can_hold_jobs_ = false;
 };
 
 }  // namespace ql3::cli::wrapper

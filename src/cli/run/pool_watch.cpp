@@ -84,8 +84,8 @@ void PoolWatch::compare_sessions() {
 
 ChildReport PoolWatch::current_report() const {
   ChildReport report;
-  report.forks = children_.forks();
-  if (report.forks && children_.living().size() <= listed_children_max) {
+  report.forks = children_.pool_can_hold_jobs();
+  if (children_.forks() && children_.living().size() <= listed_children_max) {
     report.alive.emplace();
     for (const auto& [process, child] : children_.living()) report.alive->push_back(process.first);
   }

@@ -1,6 +1,7 @@
 #include "cli/run/processes.hpp"
 
 #include <array>
+#include <algorithm>
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
@@ -132,10 +133,31 @@ std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name) {
     getxattr(fmt::format("/proc/{}/fd/{}", name, descriptor).c_str(), "system.sockprotoname",
              protocol.data(), protocol.size() - 1);
     sockets.push_back({std::strtoull(target.c_str() + prefix.size(), nullptr, 10),
-                       std::string_view(protocol.data()).starts_with("UNIX")});
+                       std::string_view(protocol.data()).starts_with("UNIX"),
+                       descriptor == "0" || descriptor == "1" || descriptor == "2"});
   }
   if (error == std::errc::permission_denied) return std::nullopt;
   return sockets;
+}
+
+std::set<int> remote_ports(const std::string& name, const std::vector<OpenSocket>& sockets) {
+  constexpr std::size_t remote_field = 2;
+  constexpr std::size_t inode_field = 9;
+  std::set<int> ports;
+  if (std::ranges::all_of(sockets, &OpenSocket::is_local)) return ports;
+  for (const char* const table : {"net/tcp", "net/tcp6"}) {
+    std::istringstream lines(proc_entry_file(name, table).value_or(""));
+    for (std::string line; std::getline(lines, line);) {
+      std::istringstream words(line);
+      std::array<std::string, inode_field + 1> fields;
+      for (std::string& field : fields) words >> field;
+      const std::uint64_t inode = std::strtoull(fields[inode_field].c_str(), nullptr, 10);
+      if (std::ranges::find(sockets, inode, &OpenSocket::inode) == sockets.end()) continue;
+      const std::string& remote = fields[remote_field];
+      ports.insert(std::stoi(remote.substr(remote.find(':') + 1), nullptr, 16));
+    }
+  }
+  return ports;
 }
 
 std::optional<std::uint64_t> proc_status_number(const std::string& name, std::string_view label,

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,8 +44,11 @@ std::optional<int> nested_pid(const std::string& name);
 struct OpenSocket {
   std::uint64_t inode = 0;
   bool is_local = false;  // certainly a Unix socket
+  bool is_stdio = false;  // libuv connects a subprocess's standard streams with sockets
 };
 // Nothing if the process hides its descriptors. One that is gone has none.
 std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name);
+// The remote ports of those that are TCP connections.
+std::set<int> remote_ports(const std::string& name, const std::vector<OpenSocket>& sockets);
 
 }  // namespace ql3::cli::wrapper

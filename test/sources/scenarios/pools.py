@@ -123,6 +123,27 @@ def limit_of_pools_is_stated(site):
     site.has(site.ql3("status"), f"{site.incarnation(pool, 'host')}: runs child processes", "status names the worker")
 
 
+# A resolver that forks, as Erlang's does, and two copies of a tool that each have a connection to another service.
+HELPERS = """
+import os, socket, subprocess, sys
+service = socket.create_server(("127.0.0.1", 0))
+subprocess.Popen(["sh", "-c", "(sleep 600; :) & wait"])
+for _ in range(2):
+    connection = socket.create_connection(service.getsockname())
+    subprocess.Popen(["sleep", "600"], pass_fds=[connection.fileno()])
+os.execv(sys.executable, [sys.executable, *sys.argv[1:]])
+"""
+
+
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), ci=["oban"])
+def helpers_are_no_pool(site):
+    site.supervise()
+    worker = site.start(*WRAPPER, sys.executable, "-c", HELPERS, "-c", "import time; time.sleep(600)", kind=Worker,
+                        WORKER="helpers", QL3_DSN=site.environment["DATABASE_URL"])
+    until(lambda: site.incarnation(worker, "renewed_at > started_at + interval '6 s'"), "several scans of the worker's processes")
+    site.same(site.incarnation(worker, "hides_children"), False, "the wrapper reports no pool")
+
+
 @scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))
 def celery_child_with_pid(site):
     supervise_with_pids(site)
