@@ -80,6 +80,12 @@ operation = 'UPDATE' AND (to_jsonb(NEW) -> 'revision' <> to_jsonb(OLD) -> 'revis
                                    OR to_jsonb(NEW) -> 'key' <> to_jsonb(OLD) -> 'key'
                                    OR OLD.locked_at < now() - interval '4 hours')
 
+-- Define: reused_key
+NEW.locked_by::pg_catalog.text
+
+-- Define: has_wanted_key
+id = ANY (wanted)
+
 -- Define: finished
 a.seen_at < now() - interval '1 day'
 AND NOT EXISTS (SELECT FROM @table@ WHERE locked_at IS NOT NULL AND locked_by = a.id)

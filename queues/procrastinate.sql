@@ -67,6 +67,12 @@ coalesce(a.taken_at, @attached_at@)
 CASE WHEN operation = 'DELETE' THEN OLD.status NOT IN ('todo', 'doing')
               ELSE NEW.status = OLD.status AND NEW.worker_id IS NULL AND OLD.worker_id IS NOT NULL END
 
+-- Define: reused_key
+NEW.id::pg_catalog.text
+
+-- Define: has_wanted_key
+job_id = ANY (wanted::bigint[])
+
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS j WHERE j.id = a.job_id AND j.status = 'doing')
 

@@ -129,10 +129,17 @@ SELECT j.id,
          WHEN isfinite(j.lost_at) IS NOT TRUE THEN 'undated'
          WHEN (a.worker_name, a.lost_at) = (j.worker_name, j.lost_at) THEN 'stale'
          WHEN NOT @start_is_exact@ AND j.started_at > i.incarnation_ended_at THEN 'zone'
+         WHEN s.is_dead AND @has_limits@ AND @used_up@ IS NOT NULL THEN 'used up: ' || @used_up@
          WHEN s.is_dead AND NOT @can_fail@
               AND (coalesce(a.deaths, 0) + 1 >= @max_deaths@ OR (SELECT @home@.@prefix@_has_stops()))
          THEN @limit_doubt@ END) AS d (doubt)
  WHERE a.id IS NULL OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE OR NOT (@is_delayed@)
+
+-- Define: used_up
+@home@.@prefix@_used_up(j.id::text, j.keys, false)
+
+-- Define: seen_step
+NULL
 
 -- Define: limit_doubt
 @home@.@prefix@_limit_doubt(i.incarnation, j.id::text, j.lost_at, coalesce(a.deaths, 0))

@@ -68,6 +68,16 @@ jsonb_build_object('others_fail', @settings@::jsonb ->> 'on_death' = 'fail' OR N
     WHEN doubt = 'crash loop' THEN
       'The worker has died, and the job has reached --max-deaths (@max_deaths@). Without --fail, it '
       'is left for the operator.'
+    WHEN starts_with(doubt, 'used up: ') THEN format(
+      'The worker has died in the job''s last attempt: %s. End the job, or raise its limit and requeue it. '
+      'With --fail and --fail-when, ql3 fails such jobs.', substr(doubt, 10))
+
+-- See table-limits.sql. Most tables have no limit, which a statement finds out once.
+-- Define: has_limits
+(SELECT EXISTS (SELECT FROM @home@.@prefix@_counter_limits()))
+
+-- Define: may_have_limits
+NOT @has_fail_when@ AND current_setting('@cache@_unlimited', true) IS DISTINCT FROM 'on'
 
 -- Define: transition_settings
 SET TimeZone = 'UTC' SET jit = off
@@ -133,6 +143,9 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
   -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
   must_fail := @can_fail@ AND (death.failed OR is_last_attempt IS TRUE OR NOT @can_requeue@);
   ql3_deaths := greatest(ql3_deaths, death.deaths);
+  IF NOT must_fail AND @may_have_limits@ THEN
+    PERFORM @home@.@prefix@_require_attempt(judged_id, ql3_keys, false);
+  END IF;
   @note_requeue@;
 
   @as_the_application@;
@@ -149,6 +162,9 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('the job still matches --running after %s',
                        CASE WHEN must_fail THEN '--fail' ELSE '--requeue' END);
+  END IF;
+  IF NOT must_fail AND @may_have_limits@ THEN
+    PERFORM @home@.@prefix@_require_attempt(judged_id, ql3_keys, true);
   END IF;
   @after_requeue@;
   fate := CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
@@ -239,6 +255,8 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 
 -- Include: table-functions
+
+-- Include: table-limits
 
 -- Include: source
 

@@ -83,6 +83,13 @@ WITH pruned AS (
 -- Define: recorded_incarnations
 SELECT incarnation FROM @home@.@records@
 
+-- For lock_records, if a record has the key of an earlier one: that key, and a condition on the records.
+-- Define: reused_key
+NULL::pg_catalog.text
+
+-- Define: has_wanted_key
+false
+
 -- Define: records_fit
 true
 

@@ -69,6 +69,29 @@ END $$;
 
 -- Include: fence
 
+-- Locks the earlier records with these keys, for a write that has no error handler and so must not
+-- wait. Another session's pruning holds its records until that transaction ends. Returns false, and
+-- gives up recording in this transaction, if that takes too long.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_lock_records(wanted text[]) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
+SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  IF (SELECT CASE count(*) WHEN 0 THEN true ELSE count(*) = (
+               SELECT count(*) FROM (SELECT FROM @home@.@records@ WHERE @has_wanted_key@
+                                        FOR UPDATE SKIP LOCKED) AS free) END
+        FROM @home@.@records@ WHERE @has_wanted_key@) THEN
+    RETURN true;
+  END IF;
+  BEGIN
+    PERFORM FROM @home@.@records@ WHERE @has_wanted_key@ FOR UPDATE;
+    RETURN true;
+  EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+    RAISE LOG 'ql3 cannot record the workers of %: %', '@table@', SQLERRM;
+    PERFORM set_config('@cache@_progress', 'failed', true);
+    RETURN false;
+  END;
+END $$;
+
 -- False if something was added to the records table that could reject one row and not another.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_records_are_plain() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -80,6 +103,7 @@ BEGIN
                        WHERE tgrelid = c.oid AND tgfoid <> '@home@.@prefix@_replicated()'::regprocedure)
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
                          AND (indisunique OR indisexclusion OR indexprs IS NOT NULL))
+      AND has_function_privilege('@home@.@prefix@_lock_records(text[])'::regprocedure, 'EXECUTE')
       AND @records_fit@;
   RETURN FOUND;
 END $$;
@@ -150,6 +174,11 @@ BEGIN
     END IF;
     RETURN NULL;
   END;
+  IF @reused_key@ IS NOT NULL AND @reparse@ THEN
+    IF NOT @home@.@prefix@_lock_records(ARRAY[@reused_key@]) AND @reparse@ THEN
+      RETURN NULL;
+    END IF;
+  END IF;
   @record@;
   RETURN NULL;
 END $$;

@@ -31,7 +31,7 @@ CREATE OR REPLACE FUNCTION @home@.@prefix@_resembles_take(
   changed text[], only_unwrapped_since date DEFAULT NULL)
 RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  RETURN changed = '{}' OR changed && @running_columns@::text[] OR EXISTS (
+  RETURN changed = '{}' AND only_unwrapped_since IS NULL OR changed && @running_columns@::text[] OR EXISTS (
     SELECT FROM @home@.@prefix@_takes AS t
      WHERE (only_unwrapped_since IS NULL OR NOT t.wrapped AND t.day >= only_unwrapped_since)
        AND (changed <@ t.columns OR cardinality(t.columns) > 1 AND t.columns <@ changed
@@ -106,7 +106,7 @@ BEGIN
     WHEN doubt = 'written' THEN
       'A process outside ql3 run updated this running job, and may have taken it over.'
     WHEN doubt = 'hidden' THEN
-      'A process outside ql3 run changed ignored columns of this job in the way that such a process '
+      'A process outside ql3 run wrote this job in a way in which such a process '
       'takes jobs, and may have taken it over. Start every worker with ql3 run.'
     WHEN doubt = 'twice' THEN
       'Two live workers have taken this job, and both may be running it. Raise the queue''s own '

@@ -87,6 +87,12 @@ CASE WHEN operation = 'INSERT' THEN @id:NEW@ ELSE @id:OLD@ END::text
 operation = 'INSERT'
          OR operation = 'DELETE' AND @running:OLD@ IS NOT TRUE AND old_xmin <> fence.xmin
 
+-- Define: reused_key
+(CASE WHEN change OPERATOR(pg_catalog.<>) 'written' THEN job_id::pg_catalog.text END)
+
+-- Define: has_wanted_key
+id = ANY (wanted::@id_type@[])
+
 -- Define: insert_record
 INSERT INTO @home@.@records@ AS a
                (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
@@ -100,16 +106,24 @@ pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statem
 -- Define: unseen_attempt
 pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL
 
+-- Triggers fire in the order of their names. If one of the application's updates the row that was
+-- taken, ql3 can see that update before the take. It has the later version of the row.
+-- Define: is_nested_write
+(a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp())
+
 -- A record without holders is that of a job that ql3 has requeued, and carries its deaths into the
 -- next attempt. Any other end resets them: a recurring task keeps its key, and would otherwise fail
 -- after five deploys.
 -- Define: replace_record
 ON CONFLICT (id) DO UPDATE
-           SET row_xmin = excluded.row_xmin, generation = excluded.generation,
+           SET row_xmin = CASE WHEN @is_nested_write@ THEN a.row_xmin ELSE excluded.row_xmin END,
+               generation = excluded.generation,
                taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
                written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
                edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
-               deaths = CASE WHEN a.holders IS NULL AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+               deaths = CASE WHEN (a.holders IS NULL OR @is_nested_write@)
+                                  AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
                              THEN a.deaths ELSE 0 END,
                ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
                                     ELSE a.ended_attempt END

@@ -47,6 +47,20 @@ CREATE TABLE IF NOT EXISTS @home@.@prefix@_takes (
   columns text[],
   PRIMARY KEY (day, wrapped, columns)
 );
+-- The columns that the take has changed by 1 or -1; see table-limits.sql.
+ALTER TABLE @home@.@prefix@_takes ADD COLUMN IF NOT EXISTS steps jsonb;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_counted_columns(old_row record, new_row record)
+RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT jsonb_object_agg(key, step::integer)
+            FROM jsonb_each(to_jsonb(new_row)) AS after JOIN jsonb_each(to_jsonb(old_row)) AS before USING (key),
+                 LATERAL (SELECT CASE WHEN jsonb_typeof(after.value) = 'number' AND jsonb_typeof(before.value) = 'number'
+                                      THEN after.value::numeric - before.value::numeric END) AS change (step)
+           WHERE abs(step) = 1 AND @reparse@);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
 
 CREATE OR REPLACE FUNCTION @home@.@prefix@_note_take(
   writer text, attach text, old_row record, new_row record)
@@ -63,7 +77,8 @@ BEGIN
     INSERT INTO @home@.@prefix@_takes
     VALUES (today, writer <> '', ARRAY(
               SELECT name FROM unnest(@home@.@prefix@_changed_columns(old_row, new_row)) AS name
-               WHERE name <> ALL (@running_columns@::text[])))
+               WHERE name <> ALL (@running_columns@::text[])),
+            @home@.@prefix@_counted_columns(old_row, new_row))
         ON CONFLICT DO NOTHING;
     PERFORM set_config('@cache@_takes', note, false);
   EXCEPTION WHEN OTHERS OR assert_failure THEN
@@ -73,7 +88,8 @@ END $$;
 
 -- A write to a running row by a process that did not take it. A lease takeover can change any
 -- column or none, so the writer becomes a holder. The exception is a process that takes no jobs and
--- changes only ignored columns. Every process under "ql3 run" takes jobs.
+-- changes only ignored columns, or nothing, as when Chancy enqueues a duplicate. Every process under
+-- "ql3 run" takes jobs.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_note_writer(
   job_id text, job_keys text[], writer text, old_xmin xid, new_xmin xid,
   old_row record, new_row record)
@@ -88,9 +104,11 @@ BEGIN
   SELECT job_id::@id_type@, job_keys, new_xmin, new_xmin, @unseen_attempt@ WHERE @reparse@
       ON CONFLICT (id) DO UPDATE SET taker = a.taker
   RETURNING a.row_xmin, a.generation, a.taker, a.holders, a.written_at, a.cause, a.changed,
-            a.joined_at, a.edits INTO known;
+            a.joined_at, a.edits, a.deaths INTO known;
 
   IF known.row_xmin <> old_xmin OR known.holders IS NULL THEN
+    -- The take's own trigger may follow, and then counts on from here; see is_nested_write.
+    known.deaths := CASE WHEN known.holders IS NULL OR known.cause = 'unseen' THEN known.deaths ELSE 0 END;
     SELECT new_xmin, new_xmin, '', '{""}', ARRAY[statement_timestamp()], 'unseen', NULL, NULL, NULL
       INTO known.row_xmin, known.generation, known.taker, known.holders, known.written_at,
            known.cause, known.changed, known.joined_at, known.edits;
@@ -106,7 +124,7 @@ BEGIN
       known.written_at[array_position(known.holders, writer)] := statement_timestamp();
     ELSIF (writer = '' AND concat(current_setting('@cache@_takes', true)) = ''
            AND NOT starts_with(current_setting('application_name'), 'ql3:')
-           AND columns <> '{}' AND columns <@ @ignored_columns@::text[]
+           AND columns <@ @ignored_columns@::text[]
            AND NOT columns && @running_columns@::text[]) IS NOT TRUE THEN
       -- Dead holders are dropped, so that the list stays short. One that exited normally stays for
       -- as long as it may have been a dispatcher.
@@ -137,7 +155,8 @@ BEGIN
       ON CONFLICT (id) DO UPDATE
      SET row_xmin = new_xmin, generation = known.generation, taker = known.taker,
          holders = known.holders, written_at = known.written_at, cause = known.cause,
-         changed = known.changed, joined_at = known.joined_at, edits = known.edits;
+         changed = known.changed, joined_at = known.joined_at, edits = known.edits,
+         deaths = known.deaths;
 END $$;
 
 -- Whether the statement trigger will record this job, together with the others that its statement
@@ -171,6 +190,8 @@ BEGIN
   PERFORM set_config('@cache@_batch', '', true);
   IF jobs IS DISTINCT FROM to_regclass('@table@') THEN
     RETURN;  -- The table was renamed, and the source reports that.
+  ELSIF NOT @home@.@prefix@_lock_records(ql3_ids::text[]) THEN
+    RETURN;
   END IF;
   @insert_record@
   SELECT unnest(ql3_ids), NULL, ql3_xmin, ql3_xmin, @new_attempt@
@@ -180,8 +201,9 @@ BEGIN
     @insert_record@
     SELECT a.id, NULL, ql3_xmin, ql3_xmin, @new_attempt@
       FROM @home@.@records@ AS a
-     WHERE a.id = ANY (ql3_ids) AND NOT (a.generation = ql3_xmin AND a.taken_at = statement_timestamp())
-       AND (SELECT j.xmin = ql3_xmin FROM @table@ AS j WHERE @matches:j@)
+     WHERE a.id = ANY (ql3_ids)
+       AND NOT (a.generation = ql3_xmin AND a.taken_at = statement_timestamp() AND a.cause = 'taken')
+       AND (SELECT j.xmin = ql3_xmin OR @is_nested_write@ AND j.xmin = a.row_xmin FROM @table@ AS j WHERE @matches:j@)
         @replace_record@;
   END IF;
   IF random() < @prune_rate@ * cardinality(ql3_ids) THEN

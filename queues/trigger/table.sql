@@ -133,11 +133,18 @@ SELECT a.id,
          WHEN s.is_dead IS NOT TRUE THEN @shared_doubt@
          WHEN a.edits IS NOT NULL AND @shared_doubt@ IS NOT NULL THEN @shared_doubt@
          WHEN NOT coalesce(@takers_finish@, i.incarnation_status IS DISTINCT FROM 0) THEN 'handoff'
+         WHEN @has_limits@ AND @used_up@ IS NOT NULL THEN 'used up: ' || @used_up@
          WHEN NOT @can_fail@ AND (a.deaths + 1 >= @max_deaths@ OR (SELECT @home@.@prefix@_has_stops()))
          THEN @home@.@prefix@_limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END
                     OFFSET 0) AS d (doubt)
  WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
     OR @retry_at@ <= statement_timestamp()
+
+-- Define: used_up
+@home@.@prefix@_used_up(a.id::text, a.keys, false)
+
+-- Define: seen_step
+(SELECT max((steps ->> a.attname)::integer) FROM @home@.@prefix@_takes)
 
 -- Define: shared_doubt
 CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
