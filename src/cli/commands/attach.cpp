@@ -230,7 +230,7 @@ Run declare_attach(CLI::App& app) {
     presets::attach_preset(options->database, queue, options->consent);
     if (!options->consent.dry_run) {
       Connection connection(connection_to(options->database));
-      watch::advise_on_schema_tools(connection);
+      watch::advise_after_setup(connection);
       watch::warn_of_lost_dumps(connection);
     }
     return static_cast<int>(done);

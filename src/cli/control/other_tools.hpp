@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/presets/queue.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::watch {
@@ -19,7 +20,10 @@ std::vector<LostDump> find_lost_dumps(Connection& queue);
 
 void warn_of_lost_dumps(Connection& queue);
 
-// If the database belongs to a Rails application, logs the line that keeps ql3 out of schema.rb.
-void advise_on_schema_tools(Connection& queue);
+// Logins that can take the queue's jobs, but whose wrappers use it only with --schema.
+std::vector<std::string> roles_that_need_schema(Connection& queue, const presets::Queue& attached);
+
+// Logs that option, and in a Rails application the line that keeps ql3 out of schema.rb.
+void advise_after_setup(Connection& queue);
 
 }  // namespace ql3::cli::watch

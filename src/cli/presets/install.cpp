@@ -99,14 +99,18 @@ void install_objects(const ConnectionOptions& database, Connection& connection, 
 
 }  // namespace
 
-void require_owner_login(Connection& connection, const Queue& queue) {
+bool is_owner_login(Connection& connection, const Queue& queue) {
   const Parameter parameters[] = {queue.owner};
   const Result role = connection.query(
       "SELECT rolname = $1::name OR NOT rolsuper AND pg_catalog.pg_has_role(rolname, $1::name, "
       "'USAGE')"
       "  FROM pg_catalog.pg_roles WHERE rolname = session_user",
       parameters, install_step_limit);
-  if (role.boolean(0, 0)) return;
+  return role.boolean(0, 0);
+}
+
+void require_owner_login(Connection& connection, const Queue& queue) {
+  if (is_owner_login(connection, queue)) return;
   throw std::invalid_argument(
       fmt::format("connect as role \"{}\", which owns {}, or as a member that is no superuser",
                   queue.owner, render(queue, "@table@")));

@@ -19,6 +19,7 @@ struct LockLimits {
 
 // For RunAs::session. Throws std::invalid_argument, which names the role.
 void require_owner_login(Connection& connection, const Queue& queue);
+bool is_owner_login(Connection& connection, const Queue& queue);
 
 // Checks the queue's release, builds the index, and creates or upgrades the other objects, unless
 // they are current. Retries while the table is locked. Can be rerun after any interruption.

@@ -47,7 +47,7 @@ std::string choose_home(Connection& connection, Queue& queue) {
     reason = fmt::format("role \"{}\" cannot create a schema", queue.owner);
   } else if (!was_placed && facts.boolean(0, 1)) {
     reason = "wrappers of ql3 1.1.0 have used the leases there, and may not find them elsewhere";
-  } else if (!was_placed && facts.boolean(0, 2)) {
+  } else if (!was_placed && queue.installed_revision != 0 && facts.boolean(0, 2)) {
     reason = "wrappers of ql3 1.1.0 that connect as another role would not trust a new schema";
   }
   queue.settings.own_schema = reason.empty();

@@ -10,6 +10,7 @@
 
 #include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
+#include "cli/database_name.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
@@ -35,7 +36,7 @@ class SourceSetup {
       if (!agreed(request_.consent, "make these changes")) return {};
     }
     if (!request_.consent.dry_run) {
-      if (perform({false, true})) advise_on_schema_tools(queue_);
+      if (perform({false, true})) advise_after_setup(queue_);
       warn_of_lost_dumps(queue_);
     }
     std::vector<SourceName> sources = registered();
@@ -152,9 +153,15 @@ class SourceSetup {
       obstacle = "it lacks the columns of " + queue.preset.releases;
     } else if (bridged_) {
       obstacle = login_obstacle(queue_, queue.owner);
+      if (obstacle.empty() && queue.installed_revision == 0 && !request_.consent.dry_run &&
+          !presets::is_owner_login(queue_, queue)) {
+        obstacle = fmt::format(R"(connect as role "{}", which owns it)", queue.owner);
+      }
     }
     if (obstacle.empty()) return true;
     log::warn("skipping {}.{}: {}", queue.schema, queue.preset.table, obstacle);
+    if (queue.has_columns)
+      refusal_ = fmt::format("{}.{}: {}", queue.schema, queue.preset.table, obstacle);
     return false;
   }
 
@@ -292,13 +299,20 @@ class SourceSetup {
     return true;
   }
 
-  [[noreturn]] void throw_nothing_found() const {
+  [[noreturn]] void throw_nothing_found() {
+    const std::string place = describe_database(queue_);
+    if (!refusal_.empty()) {
+      throw StoreError("55000",
+                       {fmt::format("found no queue that this role may watch in {}", place),
+                        fmt::format("To watch {}.", refusal_), ""});
+    }
     std::vector<std::string> tables;
     for (const std::string& name : presets::preset_names()) {
       tables.push_back(fmt::format("{} ({})", presets::load_preset(name).table, name));
     }
     std::string hint =
-        "Run the queue's migrations first. For your own table, pass --table, --running and "
+        "Check that this is the queue's database, and that its migrations have run. For your own "
+        "table, pass --table, --running and "
         "--requeue; for a view, pass --kind, --view and --transition.";
     const std::vector<std::string> guesses =
         presets::guess_commands(connection_to(request_.database), "watch");
@@ -306,9 +320,9 @@ class SourceSetup {
     if (!guesses.empty()) hint = "Check one of the guesses above, edit it, and run it.";
     throw StoreError(
         "55000",
-        {request_.kinds.empty()
-             ? "found no queue to watch"
-             : fmt::format("found no queue of kind {}", fmt::join(request_.kinds, ", ")),
+        {request_.kinds.empty() ? "found no queue to watch in " + place
+                                : fmt::format("found no queue of kind {} in {}",
+                                              fmt::join(request_.kinds, ", "), place),
          fmt::format("Looked in every schema for these tables: {}.", fmt::join(tables, ", ")),
          hint});
   }
@@ -317,6 +331,7 @@ class SourceSetup {
   const bool bridged_;
   Connection queue_;
   presets::InstallSummary summary_;
+  std::string refusal_;  // a queue that needs another login, and which
   std::optional<std::vector<SourceName>> registrations_;  // reading them takes a query for each
 };
 

@@ -175,16 +175,6 @@ Guess guess_options(const ConnectionOptions& database, const Candidate& candidat
                            : guess_from_status(database, candidate.table, *status);
 }
 
-std::string shell_word(const std::string& text) {
-  if (text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string::npos) {
-    return text;
-  }
-  if (text.find_first_of("\"$`\\!") == std::string::npos) return '"' + text + '"';
-  std::string word = "'";
-  for (const char each : text) word += each == '\'' ? "'\\''" : std::string(1, each);
-  return word + "'";
-}
-
 std::string command_with(std::string_view command, const std::string& table, Guess guess) {
   std::string evidence;
   if (!guess.doubts.empty()) {
