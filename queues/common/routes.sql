@@ -18,7 +18,8 @@ ALTER TABLE @home@.@prefix@_witness_turns
   -- The clock at the first and the last of a series of test connections that all succeeded
   ADD COLUMN IF NOT EXISTS first_entry   interval,
   ADD COLUMN IF NOT EXISTS last_entry    interval,
-  ADD COLUMN IF NOT EXISTS refused_at    timestamptz;  -- the last test connection failed then
+  ADD COLUMN IF NOT EXISTS refused_at    timestamptz,  -- the last test connection failed then
+  ADD COLUMN IF NOT EXISTS jammed_at     timestamptz;  -- one failed that was expected to succeed
 
 DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_witness_turns;
 CREATE TRIGGER ql3_guard
@@ -148,6 +149,10 @@ BEGIN
                             WHEN last_entry > clock - interval '5 s' THEN coalesce(first_entry, clock)
                             ELSE clock END,
          last_entry = CASE WHEN failure IS NULL THEN clock END,
-         refused_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() END
+         refused_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() END,
+         -- A wrapper's repeated failures, as with a broken resolver, and its outdated password say
+         -- nothing about the others.
+         jammed_at = CASE WHEN failure = 'connection' AND me.refusal IS NULL THEN clock_timestamp()
+                          ELSE jammed_at END
    WHERE role = session_user AND pooled = me.pooled;
 END $$;

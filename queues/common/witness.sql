@@ -49,7 +49,7 @@ BEGIN
     WITH returned AS MATERIALIZED (
       SELECT away_since, returned_at, lost_session FROM @home@.@prefix@_incarnations
        WHERE role = session_user AND returned_at BETWEEN moment - interval '1 minute' AND moment)
-    SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since,
+    SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since, route.jammed_at,
            route.clock + (moment - route.counted_at) AS clock,
            route.refused_at > moment - interval '10 s' AS is_refused,
            -- After the restart of a starved server, wrappers come back over minutes. One that went
@@ -91,6 +91,13 @@ BEGIN
     -- estimate serves where no test connection takes that wrapper's route.
     locked_out := seems_full AND (me.pooled OR NOT can_test)
                   AND NOT late.has_session AND NOT late.pooled;
+    -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
+    -- failed test starts the time again. So does the turn of a wrapper whose last test has failed,
+    -- because it gets a turn only if no other one reports.
+    locked_out := locked_out
+                  OR (late.jammed_at > greatest(late.renewed_at, late.heard_at)
+                      AND late.jammed_at <= moment
+                      OR me.refusal = 'connection' AND me.has_turn AND me.pooled = late.pooled) IS TRUE;
     -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
     heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
                       CASE WHEN locked_out THEN moment END);
@@ -123,7 +130,9 @@ BEGIN
 
     closed_due := moment + @home@.@prefix@_closed_window(late.presume_after) - (late.clock - closed_from);
     due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
-    needs_entry := me.has_turn AND due < moment + interval '9 s';
+    -- After a failed test they go on, so that the time counts from the end of the trouble.
+    needs_entry := me.has_turn
+                   AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at) IS TRUE;
     rule := CASE WHEN can_test AND NOT me.has_entered OR late.is_refused THEN NULL
                  WHEN closed_due <= moment THEN 'closed'
                  WHEN due <= moment THEN 'silent' END;

@@ -24,8 +24,8 @@ ANY_ROUTE = ("incarnation_attend", "CASE WHEN direct AND", "CASE WHEN")
 
 # NAME: (row, several, mutation)
 GUARDS = {
-    "activity": ("password_rotated", True, without(in_rules("late.heard_at, late.active_at,", "late.heard_at,"))),
-    "tagged_session": ("password_rotated", True, without(in_rules("AND late.active_at IS NULL", ""))),
+    "activity": ("password_rotated", False, without(in_rules("late.heard_at, late.active_at,", "late.heard_at,"))),
+    "tagged_session": ("password_rotated", False, without(in_rules("AND late.active_at IS NULL", ""))),
     "login_sees_its_sessions": ("host_lost_with_set_role", True, without(("incarnation_turn", "'role', 'none'", "'role', callers_role"))),
     "steady_witness": ("outage_30s", True, without(in_rules("heard, late.running_since)", "heard)"), NO_RETURNS, NO_PROOF,
                                                    ("advance_clocks", "THEN me.steady_since END", "THEN route.counted_at END"))),
@@ -41,7 +41,8 @@ GUARDS = {
                                                         ("advance_clocks", "pooled <= me.pooled", "true"))),
     "estimated_slot": ("old_witness_at_connection_limit", True, without(in_rules("locked_out := seems_full", "locked_out := false"))),
     "test_connection": ("reserved_slots_45s", True, without(NO_PROOF)),
-    "series_of_tests": ("slot_free_before_the_retry_45s", True, without(in_rules("route.first_entry >= interval '4 s'", "route.first_entry >= '0'"))),
+    "failed_test": ("slow_return_after_a_full_server_45s", True, without(in_rules("late.pooled) IS TRUE;", "late.pooled) AND false;"))),
+    "series_of_tests": ("login_allowed_before_the_retry", True, without(in_rules("route.first_entry >= interval '4 s'", "route.first_entry >= '0'"))),
     "window": ("reset_under_a_long_time_14s", True, without(("closed_window", "(pg_catalog./) 10", "(pg_catalog./) 1000"))),
     "only_for_a_requeue": ("pause_with_lock_and_no_supervisor", True, without(("incarnation_doomed", "IF late.presumption_used", "IF true"),
                                                                               ("incarnation_doomed", "unnest(late.open_sessions)", "unnest(held)"))),

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import psycopg2
 from release import build_cli
-from rig import RENEWED, new_server, until
+from rig import RENEWED, T, new_server, until
 from rows import ROWS, rotate_password, row
 from wrapped import Session, dsn_of, send
 
@@ -271,22 +271,46 @@ def reserved_slots(rig, seconds):
 
 
 @row(45)
-def slot_free_before_the_retry(rig, seconds):
+def slow_return_after_a_full_server(rig, seconds):
     holders = fill_server(rig)
     time.sleep(seconds)
-    rig.victim.route.refuse()  # as if it were waiting to retry
-    # The supervisor may have taken further slots as a superuser.
-    for look in itertools.count():
-        if rig.value("SELECT last_entry IS NOT NULL FROM ql3_queue_jobs.ql3_jobs_witness_turns"):
-            break
-        if look % 50 == 0:
-            holders.pop().connection.close()
-        time.sleep(0.1)
-    time.sleep(2.5)
-    rig.check(rig.victim.column("presumed_at IS NULL"), "one test connection proves nothing")
+    rig.victim.route.refuse()
     for holder in holders:
         holder.connection.close()
+    time.sleep(T / 2)
     rig.victim.route.restore()
+    rig.expect_unharmed()
+
+
+@row()
+def login_allowed_before_the_retry(rig):
+    victim = rig.open().cast("sleeps")
+    rig.event()
+    rig.settle(rig.peers[0], RENEWED)
+    rotate_password(rig)
+    victim.route.refuse()  # as if it were waiting to retry
+    victim.lose_sessions()
+    time.sleep(15)
+    rig.value(f"REVOKE has_password FROM {rig.login}")
+    until(lambda: rig.value("SELECT last_entry IS NOT NULL FROM ql3_queue_jobs.ql3_jobs_witness_turns"), "a test connection")
+    time.sleep(2.5)
+    rig.check(victim.column("presumed_at IS NULL"), "one test connection proves nothing")
+    victim.route.restore()
+    rig.expect_unharmed()
+
+
+@row()
+def password_file_is_reread(rig):
+    rig.open().value(f"GRANT has_password TO {rig.login}")
+    route, file = rig.route(), rig.folder / "pgpass"
+    file.touch(0o600)
+    file.write_text(f"*:*:*:*:{rig.password}\n")
+    route.settings = f"password='' passfile={file}"
+    victim = rig.cast(wrapper_route=route)
+    rotate_password(rig)
+    file.write_text(f"*:*:*:*:{rig.password}\n")
+    victim.lose_sessions(of_worker=False)
+    rig.event()
     rig.expect_unharmed()
 
 
