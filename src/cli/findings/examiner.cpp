@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/control/other_tools.hpp"
 #include "cli/control/routing.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/waiting.hpp"
@@ -151,6 +152,18 @@ class Examination {
     }
     add_all(examine_workers(fleets_, sessions_));
     examine_notifier();
+    if (options_.covers_setup) examine_dumps(connection);
+  }
+
+  // ql3 ready reports a role that lacks only the extension's backup profile.
+  void examine_dumps(Connection& connection) {
+    for (const watch::LostDump& lost : watch::find_lost_dumps(connection)) {
+      if (lost.grants.find("GRANT ") == std::string::npos) continue;
+      add_advisory(
+          Severity::warn, "dump_denied", {},
+          fmt::format(R"(pg_dump fails for role "{}", which cannot read ql3's tables)", lost.role),
+          "to allow that, run: " + lost.grants);
+    }
   }
 
   bool is_covered(const std::string& kind) const {
