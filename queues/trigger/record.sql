@@ -67,6 +67,8 @@ END $$;
 
 -- Include: takers
 
+-- Include: pulse
+
 -- Include: fence
 
 -- Locks the earlier records with these keys, for a write that has no error handler and so must not

@@ -145,6 +145,10 @@ class QL3_API RecoverySupervisor {
   // Passes one after another, for as long as the pages are full, nothing fails, and `goes_on`,
   // which is given each report, returns true. A probe that takes pages stays until the end.
   void run_passes(const Shutdown& shutdown, const std::function<bool(const PassReport&)>& goes_on);
+  // The same for a caller that knows how many jobs await a claim. Unless the page size is set, each
+  // page is as large as that `backlog`, within the limit.
+  void run_passes(const Shutdown& shutdown, const std::function<bool(const PassReport&)>& goes_on,
+                  const std::function<std::size_t()>& backlog);
 
   // The kinds it claims.
   const std::vector<std::string>& kinds() const noexcept { return options_.kinds; }

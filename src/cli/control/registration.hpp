@@ -28,6 +28,7 @@ struct SourceName {
   bool has_holders = false;       // the view is that of --table, whose records list holders
   bool reads_names = false;       // the view is that of a form without a trigger
   std::string job_table = {};     // quoted; of a preset that is about to be registered
+  std::string pulse = {};         // the preset's function, with its schema, if it has one
 
   bool is_shared() const { return revision >= 2; }
 };

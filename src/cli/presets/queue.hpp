@@ -51,6 +51,7 @@ struct Queue {
 
 // The revision from which objects can have a schema of their own.
 inline constexpr int first_revision_with_home = 3;
+inline constexpr int first_revision_with_pulse = 5;
 
 // The schema that ql3 creates for a kind.
 std::string own_schema_of(const std::string& kind);

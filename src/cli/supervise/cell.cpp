@@ -283,7 +283,10 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
     follow_attachments(false);
     if (detached_.kinds().size() < kinds_.size()) {
       survey(shutdown.drain);
-      supervisor_->run_passes(shutdown, passed);
+      // A custom probe may be slow, and would get half of each large batch.
+      supervisor_->run_passes(shutdown, passed, [this] {
+        return probes_.custom.kinds().empty() ? surveyor_.urgent_candidates() : 0;
+      });
       report_held_pass();
     } else {
       PassReport idle;

@@ -107,9 +107,18 @@ PassReport RecoverySupervisor::run_pass(const Shutdown& shutdown) {
 
 void RecoverySupervisor::run_passes(const Shutdown& shutdown,
                                     const std::function<bool(const PassReport&)>& goes_on) {
+  run_passes(shutdown, goes_on, [] { return std::size_t{0}; });
+}
+
+void RecoverySupervisor::run_passes(const Shutdown& shutdown,
+                                    const std::function<bool(const PassReport&)>& goes_on,
+                                    const std::function<std::size_t()>& backlog) {
   ProbeThreads probes(*probes_, running_);
   int size = options_.page_size.value_or(page_size_default);
   for (bool more = true; more && !shutdown.drain.stop_requested();) {
+    if (!options_.page_size) {
+      size = std::max(size, static_cast<int>(std::min<std::size_t>(backlog(), page_size_max)));
+    }
     const Clock::Time started = clock_.now();
     const PassReport report = pass(shutdown, probes, size);
     more = goes_on(report) && report.discovered == size && report.failed == 0;

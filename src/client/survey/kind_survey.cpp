@@ -114,6 +114,16 @@ bool KindSurvey::is_covered_by_exits() const {
          });
 }
 
+bool KindSurvey::has_only_wrappers() const {
+  return std::ranges::all_of(workers_, [](const auto& each) {
+    const Worker worker = worker_of_columns(each.first);
+    const Tracked& tracked = each.second;
+    return worker.pid == 0 &&
+           (tracked.batches.empty() ||
+            (worker.incarnation_state == "running" && tracked.result.state == WorkerState::alive));
+  });
+}
+
 std::deque<SurveyedJob> KindSurvey::read_batches(Progress& progress, const BatchObserver& observe) {
   std::vector<SurveyPosition>& positions = progress.positions;
   if (positions.empty()) {

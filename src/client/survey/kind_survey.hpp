@@ -46,6 +46,9 @@ class KindSurvey {
   bool is_large() const { return is_large_; }
   // Whether every job of the last survey had a live wrapper, whose death exited_jobs() would find.
   bool is_covered_by_exits() const;
+  // Whether every job of the last survey had a live wrapper, and no worker names a process that a
+  // probe must keep seeing.
+  bool has_only_wrappers() const;
 
   // For ql3.workers.
   WorkerResults results(Clock::Time now) const;

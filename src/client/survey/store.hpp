@@ -116,6 +116,12 @@ class SurveyStore {
     return std::nullopt;
   }
 
+  // By kind, a text that changes whenever one of its wrapped workers may have died. A kind is
+  // missing if it has no such text, or has workers without a wrapper. Throws nothing.
+  virtual std::map<std::string, std::string> read_pulses() { return {}; }
+  // The kind's survey is left out because its pulse is unchanged.
+  virtual void note_rest(const std::string& /*kind*/) {}
+
   // Precedes claim_jobs(), on its thread, with the jobs that the claims after it will name.
   virtual void expect_claims(const std::string& /*kind*/, const std::deque<SurveyedJob>& /*jobs*/) {
   }

@@ -21,6 +21,10 @@ constexpr Clock::Length database_time_age_max = std::chrono::milliseconds(500);
 // While exit records lead to the jobs of every worker, a long survey is followed by a rest.
 constexpr int survey_rest_factor = 3;
 constexpr Clock::Length survey_rest_max = std::chrono::seconds(5);
+// While its pulse is unchanged, a kind is surveyed once for each --recheck, or less often if that
+// takes long.
+constexpr int standing_survey_factor = 200;
+constexpr Clock::Length standing_survey_max = std::chrono::minutes(1);
 // A smaller batch is not worth a second commit.
 constexpr std::size_t split_batch_min = 64;
 constexpr Clock::Length split_pause = std::chrono::minutes(1);
@@ -122,11 +126,15 @@ bool Surveyor::has_candidates() const {
   });
 }
 
+std::size_t Surveyor::urgent_candidates() const {
+  std::size_t jobs = 0;
+  for (const Watched& kind : kinds_) jobs += kind.candidates.urgent.size();
+  return jobs;
+}
+
 void Surveyor::survey(std::stop_token stop) {
   const Clock::Time started = clock_.now();
-  const bool urgent = std::any_of(kinds_.begin(), kinds_.end(), [](const Watched& kind) {
-    return !kind.candidates.urgent.empty();
-  });
+  const bool urgent = urgent_candidates() > 0;
   if (urgent && started - std::max(surveyed_, exits_found_) < survey_sync_period) return;
   {
     const std::lock_guard lock(mutex_);
@@ -134,15 +142,16 @@ void Surveyor::survey(std::stop_token stop) {
     const bool due = woken_ || waited_ || started - surveyed_ >= options_.interval || truncated_;
     if (!due) return;
     if (woken_) {
-      for (Watched& kind : kinds_) kind.rests_until = {};
+      for (Watched& kind : kinds_) kind.rests_until = kind.stands_until = {};
     }
     woken_ = waited_ = truncated_ = false;
   }
+  const std::map<std::string, std::string> pulses = read_pulses();
   for (Watched& kind : kinds_) {
     if (stop.stop_requested()) return;
     if (kind.suspended) continue;
     try {
-      if (!rest(kind)) survey_kind(kind, stop);
+      if (!still_stands(kind, pulses) && !rest(kind)) survey_kind(kind, stop);
       truncated_ |= kind.survey.is_interrupted();
     } catch (const std::exception& error) {
       // The claim that follows reports an outage, and waits for its end.
@@ -153,6 +162,30 @@ void Surveyor::survey(std::stop_token stop) {
   }
   surveyed_ = clock_.now();
   survey_length_ = surveyed_ - started;
+}
+
+// Before any source is read, so that no death falls between the two.
+std::map<std::string, std::string> Surveyor::read_pulses() {
+  if (!options_.continuous) return {};
+  store_.listen_for_exits();
+  return store_.read_pulses();
+}
+
+// Whether the last survey is still right about the kind's workers.
+bool Surveyor::still_stands(Watched& kind, const std::map<std::string, std::string>& pulses) {
+  const auto found = pulses.find(kind.name);
+  const auto pulse = found == pulses.end() ? std::nullopt : std::optional(found->second);
+  const bool is_unchanged = std::exchange(kind.pulse, pulse) == pulse && pulse;
+  const Clock::Time until = std::exchange(kind.stands_until, {});
+  if (!is_unchanged || clock_.now() >= until) {
+    // An interrupted survey goes on where it was, and has missed what changed before that place.
+    if (kind.survey.is_interrupted()) kind.pulse.reset();
+    return false;
+  }
+  report(kind);
+  store_.note_rest(kind.name);
+  kind.stands_until = until;
+  return true;
 }
 
 // Returns false if the kind needs a survey. The exits are still read, because no notification
@@ -170,8 +203,6 @@ bool Surveyor::rest(Watched& kind) {
 void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   const Clock::Time started = clock_.now();
   kind.counted = false;
-  // Before the read, so that no exit falls between the two.
-  if (options_.continuous) store_.listen_for_exits();
   if (!kind.survey.is_interrupted()) kind.start_times.begin_survey();
   kind.candidates = kind.survey.run(
       [&](std::span<const Worker> workers) {
@@ -187,6 +218,12 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   if (options_.continuous && kind.survey.is_covered_by_exits()) {
     const Clock::Time now = clock_.now();
     kind.rests_until = now + std::min(survey_rest_factor * (now - started), survey_rest_max);
+  }
+  // The Kubernetes probe must see a worker's pod while it runs, to recognize its end later.
+  if (kind.survey.has_only_wrappers() && kind.probe->identity().starts_with("process:")) {
+    const Clock::Length length = standing_survey_factor * (clock_.now() - started);
+    kind.stands_until =
+        started + std::max<Clock::Length>(options_.recheck, std::min(length, standing_survey_max));
   }
   if (std::exchange(kind.failures, 0) >= survey_failures_max) {
     tell(listener_, Level::info, fmt::format("the survey of kind {} works again", kind.name));
@@ -231,17 +268,23 @@ NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {
   auto room = static_cast<std::size_t>(request.page_size);
   const auto active = std::ranges::count(kinds_, false, &Watched::suspended);
   if (std::ssize(request.kinds) > active) room = (room + 1) / 2;
+  // Each kind in a batch costs several statements, so one fills as much of it as it can. The kinds
+  // take turns at being first.
+  std::vector<Watched*> order;
+  for (Watched& kind : kinds_) {
+    if (!kind.candidates.urgent.empty() || !kind.candidates.unverified.empty())
+      order.push_back(&kind);
+  }
+  if (order.empty()) return jobs;
+  const auto first = static_cast<std::ptrdiff_t>(batches_++ % order.size());
+  std::rotate(order.begin(), order.begin() + first, order.end());
   const auto take_in_turn = [&](std::deque<SurveyedJob> KindSurvey::Candidates::*which) {
-    for (bool more = true; more;) {
-      more = false;
-      for (Watched& kind : kinds_) {
-        std::deque<SurveyedJob>& queue = kind.candidates.*which;
-        if (queue.empty() || jobs.ids.size() == room) continue;
-        jobs.kinds.push_back(kind.name);
+    for (Watched* kind : order) {
+      for (auto& queue = kind->candidates.*which; !queue.empty() && jobs.ids.size() < room;
+           queue.pop_front()) {
+        jobs.kinds.push_back(kind->name);
         jobs.ids.push_back(std::move(queue.front().id));
         jobs.lost_ats.push_back(std::move(queue.front().lost_at));
-        queue.pop_front();
-        more = true;
       }
     }
   };

@@ -49,6 +49,8 @@ class Surveyor final : public ClaimStore {
 
   // Whether the latest survey found jobs that have not been claimed yet.
   bool has_candidates() const;
+  // How many of those need a claim at once.
+  std::size_t urgent_candidates() const;
 
   // By kind, without the kinds whose latest survey failed or was left out.
   std::map<std::string, JobCounts> job_counts() const;
@@ -81,6 +83,8 @@ class Surveyor final : public ClaimStore {
   struct Watched;
   class ConfirmingProbe;
 
+  std::map<std::string, std::string> read_pulses();
+  bool still_stands(Watched& kind, const std::map<std::string, std::string>& pulses);
   bool rest(Watched& kind);
   void survey_kind(Watched& kind, std::stop_token stop);
   void report(Watched& kind);
@@ -119,6 +123,7 @@ class Surveyor final : public ClaimStore {
   std::optional<ClaimToken> last_token_;
   NamedJobs last_jobs_;
   bool claimed_ = false;
+  std::size_t batches_ = 0;
   ConcludeBatch second_connection_;
   Clock::Time split_resumes_;
   std::list<Watched> kinds_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -30,6 +31,9 @@ struct Surveyor::Watched {
   bool counted = false;  // its latest survey was complete
   int failures = 0;
   Clock::Time rests_until;
+  // The pulse before the last survey, and until when that survey stands while it is unchanged.
+  std::optional<std::string> pulse;
+  Clock::Time stands_until;
   Clock::Time next_report;
   WorkerResults reported;
   std::shared_ptr<void> subscription;

@@ -15,6 +15,7 @@
 #include "cli/watch/bridge/exits.hpp"
 #include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/outbox.hpp"
+#include "cli/watch/bridge/pulses.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
 #include "cli/watch/bridge/side_reads.hpp"
 #include "cli/watch/bridge/source.hpp"
@@ -55,6 +56,10 @@ class Bridge final : public SurveyStore, public ClaimStore {
   std::optional<std::vector<SurveyedJob>> read_exited_jobs(const std::string& kind) override {
     return exits_[kind].read_jobs(queue_, sources_.at(kind));
   }
+  std::map<std::string, std::string> read_pulses() override {
+    return pulses_.read(queue_, sources_);
+  }
+  void note_rest(const std::string& kind) override { findings_.note_rest(kind); }
   void listen_for_exits() override { queue_.listen(exit_channel); }
   bool await_exit(Clock::Time until, std::stop_token stop) override {
     return queue_.await_notification(until, std::move(stop));
@@ -109,6 +114,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
   std::optional<Remote> heartbeats_;
   std::map<std::string, ReadAhead> read_ahead_;  // by kind
   std::map<std::string, Exits> exits_;           // by kind
+  Pulses pulses_;
   SideReads side_reads_;
   std::vector<ClaimedTarget> last_claim_;
   PgSurveyStore surveys_;

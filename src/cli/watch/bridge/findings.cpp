@@ -21,6 +21,12 @@ void Findings::note_claim(const std::string& kind) {
 void Findings::note_survey(const std::string& kind) {
   const std::lock_guard lock(mutex_);
   summaries_[kind].is_surveyed = true;
+  summaries_[kind].is_resting = false;
+}
+
+void Findings::note_rest(const std::string& kind) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].is_resting = true;
 }
 
 void Findings::note_results(const std::string& kind, const WorkerResults& results,

@@ -21,6 +21,7 @@ class Findings {
   struct Summary {
     bool has_claimed = false;  // its first pass has begun
     bool is_surveyed = false;  // otherwise a custom probe checks each job
+    bool is_resting = false;   // every job has a live wrapper, and the survey is left out
     std::string probe_scheme;  // "kubernetes" or "custom"; empty for the process probe alone
     std::int64_t version = 0;  // of the results
     std::optional<Clock::Time> checked;
@@ -32,6 +33,7 @@ class Findings {
   void note_probe(const std::string& kind, const std::string& probe);
   void note_claim(const std::string& kind);
   void note_survey(const std::string& kind);
+  void note_rest(const std::string& kind);
   void note_results(const std::string& kind, const WorkerResults& results,
                     std::chrono::seconds valid_for);
   // Ignored for a kind that is surveyed.

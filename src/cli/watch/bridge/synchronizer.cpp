@@ -24,6 +24,10 @@ constexpr Clock::Length pull_pause_max = std::chrono::seconds(8);
 constexpr int pull_pause_factor = 20;
 // A mirror is unreadable 30 seconds after a pull.
 constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
+// While the survey rests, only the counts and the oldest jobs can change, and commands ask for their
+// own pull. The sum of these two must be well below the life of a mirror.
+constexpr Clock::Length resting_period = std::chrono::seconds(5);
+constexpr Clock::Length resting_pull_pause = std::chrono::seconds(15);
 
 // A long pull is followed by a rest, also if it failed: the queue's server may be overloaded.
 Clock::Time next_pull(Clock::Time started) {
@@ -98,11 +102,22 @@ bool Synchronizer::may_have_requests() noexcept {
   }
 }
 
+bool Synchronizer::is_resting(const Tracked& kind) {
+  const Findings::Summary found = findings_.summary(kind.source.kind);
+  return found.is_resting && found.version == kind.pulled_version && found.failures.empty() &&
+         kind.failure.empty();
+}
+
+bool Synchronizer::is_due(const Tracked& kind) {
+  const Clock::Time now = BootClock::now();
+  return now >= kind.due && (now >= kind.resting_due || !is_resting(kind));
+}
+
 void Synchronizer::step() noexcept {
   const bool is_requested = kinds_.size() == 1 || may_have_requests();
   for (Tracked& kind : kinds_) {
     try {
-      if (is_requested || BootClock::now() >= kind.due) {
+      if (is_requested || is_due(kind)) {
         synchronize_if_due(kind);
       } else if (kind.failure.empty()) {
         kind.sharing.exchange_if_due();
@@ -123,7 +138,7 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
       {source.kind});
   const bool is_requested = !requests.is_null(0, 0);
   const Clock::Time started = BootClock::now();
-  if (!is_requested && started < kind.due) {
+  if (!is_requested && !is_due(kind)) {
     if (kind.failure.empty()) kind.sharing.exchange_if_due();
     return;
   }
@@ -132,6 +147,7 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   const Parameter verdicts = take_verdicts(control_, source, std::nullopt, self_.name);
   std::string holds;
   kind.due = started + pull_pause_min;
+  kind.resting_due = started + resting_period;
   try {
     holds = exchange_holds(kind);
   } catch (const StoreError&) {
@@ -147,7 +163,7 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   } else {
     kind.sharing.exchange_if_due();
   }
-  pull(kind);
+  if (is_requested || started >= kind.resting_pull_due || !is_resting(kind)) pull(kind);
   repeat_holds(source, holds);
   control(R"(
       WITH served AS (
@@ -196,6 +212,8 @@ void Synchronizer::pull(Tracked& kind) {
     throw;
   }
   kind.due = next_pull(started);
+  kind.pulled_version = found.version;
+  kind.resting_pull_due = started + resting_pull_pause;
 }
 
 // An event is read before the hold that it describes, so the log is never ahead of the holds.

@@ -40,6 +40,10 @@ class Synchronizer {
     const Source source;
     Sharing sharing;
     Clock::Time due;
+    // While the survey rests: the time of the next pull, and of the next exchange of holds.
+    Clock::Time resting_pull_due;
+    Clock::Time resting_due;
+    std::int64_t pulled_version = -1;  // of the results
     std::string failure;
     bool is_unreachable = false;  // that failure was not a server's reply
     std::atomic<bool> has_unmirrored_jobs = false;
@@ -48,6 +52,8 @@ class Synchronizer {
 
   Result control(const char* statement, const std::vector<Parameter>& parameters);
   bool may_have_requests() noexcept;
+  bool is_resting(const Tracked& kind);
+  bool is_due(const Tracked& kind);
   void step() noexcept;
   void synchronize_if_due(Tracked& kind);
   void repeat_holds(const Source& source, const std::string& holds);

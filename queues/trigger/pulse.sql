@@ -1,0 +1,16 @@
+-- A short text that changes whenever a job may have lost its worker. While it stays the same and every
+-- job has a live wrapper, "ql3 watch" calls this instead of reading the source. It is NULL while a
+-- process without a wrapper takes jobs, because nothing would announce that process's death.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_pulse() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN (
+    SELECT concat_ws(' ', max(noted_at), (
+             SELECT sum(hashtextextended(concat(i.id, s.incarnation_state, i.children_at), 0))
+               FROM @home@.@prefix@_incarnations AS i
+               JOIN @home@.@prefix@_incarnation_states AS s ON s.incarnation = i.id))
+      FROM @home@.@prefix@_takers
+    HAVING bool_or(incarnation IS NULL AND backend IS NOT NULL
+                   AND (noted_at > now() - interval '1 min'
+                        OR backend IN (SELECT pid FROM pg_stat_get_activity(NULL)))) IS NOT TRUE);
+END $$;
