@@ -10,6 +10,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
@@ -83,6 +84,16 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
   return briefing;
 }
 
+Briefing with_fences(Briefing briefing, const std::string& kind) {
+  oncall::QueueFacts* const facts = oncall::queue_facts();
+  if (facts == nullptr) return briefing;
+  for (const std::string& worker : facts->fenced_workers(kind, briefing.id)) {
+    briefing.summary +=
+        fmt::format(" The earlier attempt is fenced: worker {} cannot change the job.", worker);
+  }
+  return briefing;
+}
+
 std::vector<Briefing> brief_dispatches(Connection& connection, const std::string& search) {
   std::vector<Briefing> all;
   for (const oncall::Attempt& attempt : oncall::find_attempts(connection, search)) {
@@ -130,9 +141,10 @@ int explain(const ExplainOptions& options) {
   ConnectionOptions looking = connection_to(options.database);
   looking.read_write = false;  // a standby explains too
   Connection connection(std::move(looking));
-  const std::vector<Briefing> briefings = options.kind == "dispatch"
-                                              ? brief_dispatches(connection, options.id)
-                                              : std::vector{brief_job(connection, options)};
+  const std::vector<Briefing> briefings =
+      options.kind == "dispatch"
+          ? brief_dispatches(connection, options.id)
+          : std::vector{with_fences(brief_job(connection, options), options.kind)};
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const Briefing& briefing : briefings) {
     const std::vector<oncall::Row> rows = oncall::fetch(

@@ -13,6 +13,16 @@ watch::ScriptValues id_values(std::span<const std::string> ids) {
   return {{"ids", presets::sql_literal(array_parameter(ids))}};
 }
 
+// A pattern for the job's key in the deaths and fences. pg-boss's key is the ID and the queue.
+watch::ScriptValues key_values(const presets::Queue& queue, const std::string& id) {
+  std::string pattern;
+  for (const char each : id) {
+    if (each == '%' || each == '_' || each == '\\') pattern += '\\';
+    pattern += each;
+  }
+  return {{"job", presets::sql_literal(queue.preset.name == "pg-boss" ? pattern + "/%" : pattern)}};
+}
+
 }  // namespace
 
 std::map<std::string, RunningFacts> read_running_facts(QueueReader& reader,
@@ -49,9 +59,24 @@ std::optional<std::set<std::string>> read_unfinished(QueueReader& reader,
 }
 
 bool read_failed(QueueReader& reader, const presets::Queue& queue, const std::string& id) {
-  const char* const query = "SELECT FROM @home@.@prefix@_deaths WHERE job_id = @job@ AND failed";
+  const char* const query = "SELECT FROM @home@.@prefix@_deaths WHERE job_id LIKE @job@ AND failed";
   return reader.has_table(queue, "deaths") &&
-         !reader.rows(queue, query, {{"job", presets::sql_literal(id)}}).empty();
+         !reader.rows(queue, query, key_values(queue, id)).empty();
+}
+
+std::vector<std::string> read_fenced_workers(QueueReader& reader, const presets::Queue& queue,
+                                             const std::string& id) {
+  const char* const query = R"(
+      SELECT format('%s on %s', left(i.id, 20), i.host) AS worker
+        FROM @home@.@prefix@_fences AS f JOIN @home@.@prefix@_incarnations AS i ON i.id = f.incarnation
+       WHERE f.job_key LIKE @job@
+         AND i.released_at IS NULL AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days'))";
+  std::vector<std::string> workers;
+  if (!reader.has_table(queue, "fences")) return workers;
+  for (const nlohmann::json& row : reader.rows(queue, query, key_values(queue, id))) {
+    workers.push_back(text_of(row, "worker"));
+  }
+  return workers;
 }
 
 }  // namespace ql3::cli::inspect

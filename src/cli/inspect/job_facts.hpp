@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "cli/inspect/reader.hpp"
 
@@ -33,5 +34,9 @@ std::optional<std::set<std::string>> read_unfinished(QueueReader& reader,
 
 // Whether the latest death of its worker has failed the job.
 bool read_failed(QueueReader& reader, const presets::Queue& queue, const std::string& id);
+
+// The workers whose changes to the job are rejected; see queues/trigger/fence.sql.
+std::vector<std::string> read_fenced_workers(QueueReader& reader, const presets::Queue& queue,
+                                             const std::string& id);
 
 }  // namespace ql3::cli::inspect

@@ -97,6 +97,15 @@ bool QueueFacts::was_failed(const std::string& kind, const std::string& id) {
   return failed;
 }
 
+std::vector<std::string> QueueFacts::fenced_workers(const std::string& kind,
+                                                    const std::string& id) {
+  std::vector<std::string> workers;
+  with_queue(kind, [&](const presets::Queue& queue) {
+    workers = inspect::read_fenced_workers(reader_, queue, id);
+  });
+  return workers;
+}
+
 void QueueFacts::disconnect() {
   const std::lock_guard lock(mutex_);
   reader_.connection().drop();

@@ -34,6 +34,9 @@ class QueueFacts {
   // Whether ql3 failed the job at its latest death, instead of requeueing it.
   bool was_failed(const std::string& kind, const std::string& id);
 
+  // The workers that may still run an earlier attempt of the job, and cannot change it.
+  std::vector<std::string> fenced_workers(const std::string& kind, const std::string& id);
+
   // Frees the connection until the next call.
   void disconnect();
 

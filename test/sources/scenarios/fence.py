@@ -184,6 +184,7 @@ def presumed_worker_takes_no_job(site):
     site.await_state("job", "waiting")
     site.same([outcome(worker.finish, "job"), outcome(worker.take, "job"), outcome(worker.take, "other")], [FENCED] * 3,
               "the worker can neither end its job nor take one")
+    site.has(site.ql3("explain", site.kind, site.ids["job"]), f"is fenced: worker {worker.tag}", "ql3 explain reports the fence")
     site.same(outcome(Late(site).take, "job"), None, "another worker takes the job")
 
 
