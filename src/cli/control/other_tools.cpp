@@ -18,14 +18,18 @@ constexpr const char* lost_dumps_query =
 // a stored setting are known here.
 constexpr const char* distrusting_roles_query = R"(
 SELECT r.rolname
-  FROM pg_class AS t JOIN pg_namespace AS n ON n.oid = t.relnamespace, pg_roles AS r, pg_database AS d
+  FROM pg_class AS t JOIN pg_namespace AS n ON n.oid = t.relnamespace,
+       pg_roles AS r, pg_database AS d
  WHERE t.oid = {} AND d.datname = current_catalog AND r.rolcanlogin AND NOT r.rolsuper
    AND has_table_privilege(r.oid, t.oid, 'UPDATE, DELETE')
-   AND NOT pg_has_role(r.oid, t.relowner, 'MEMBER') AND NOT pg_has_role(t.relowner, d.datdba, 'MEMBER')
-   AND (has_schema_privilege('public', n.oid, 'CREATE') OR n.nspname NOT IN ('public', r.rolname) AND NOT EXISTS (
-          SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
-           WHERE setrole IN (0, r.oid) AND setdatabase IN (0, d.oid) AND starts_with(setting, 'search_path=')
-             AND quote_ident(n.nspname) = ANY (regexp_split_to_array(setting, '=|, *'))))
+   AND NOT pg_has_role(r.oid, t.relowner, 'MEMBER')
+   AND NOT pg_has_role(t.relowner, d.datdba, 'MEMBER')
+   AND (has_schema_privilege('public', n.oid, 'CREATE')
+        OR n.nspname NOT IN ('public', r.rolname) AND NOT EXISTS (
+             SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
+              WHERE setrole IN (0, r.oid) AND setdatabase IN (0, d.oid)
+                AND starts_with(setting, 'search_path=')
+                AND quote_ident(n.nspname) = ANY (regexp_split_to_array(setting, '=|, *'))))
  ORDER BY 1)";
 
 // Active Record creates this table in every database that it loads or migrates.

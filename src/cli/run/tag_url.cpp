@@ -20,7 +20,8 @@ constexpr std::string_view sqlalchemy_remedy =
     "SQLAlchemy with asyncpg needs "
     R"(connect_args={"server_settings": {"application_name": os.environ.get("PGAPPNAME", "")}})";
 constexpr std::string_view ecto_remedy =
-    R"(Ecto needs parameters: [application_name: System.get_env("PGAPPNAME", "")] in config/runtime.exs)";
+    R"(Ecto needs parameters: [application_name: System.get_env("PGAPPNAME", "")])"
+    " in config/runtime.exs";
 constexpr std::string_view dbos_remedy =
     R"(DBOS needs "db_engine_kwargs": )"
     R"({"connect_args": {"application_name": os.environ.get("PGAPPNAME", "")}})";
