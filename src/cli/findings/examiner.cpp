@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/control/other_tools.hpp"
+#include "cli/control/privileges.hpp"
 #include "cli/control/routing.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/waiting.hpp"
@@ -117,7 +118,7 @@ class Examination {
            {},
            fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
            is_denied && message.find("connect as") == std::string::npos ? fix : ""})
-          .is_advisory = is_denied || is_standby_;
+          .is_advisory = is_denied || is_read_only_;
       return false;
     }
   }
@@ -126,10 +127,11 @@ class Examination {
     Connection& connection = reader.connection();
     const oncall::Row server =
         oncall::fetch(connection,
-                      "SELECT pg_catalog.current_database(), pg_catalog.pg_is_in_recovery()")
+                      "SELECT pg_catalog.current_database(), "
+                      " pg_catalog.current_setting('transaction_read_only') = 'on'")
             .at(0);
     report_.database = server[0];
-    is_standby_ = server.flag(1);
+    is_read_only_ = server.flag(1);
     sessions_ = read_sessions(connection);
     sees_watchers_ = attempt(nullptr, "the watchers", [&] {
       supervision_ = read_supervision(connection, hidden_registries_);
@@ -144,7 +146,8 @@ class Examination {
       if (is_covered(queue.settings.kind)) examine_queue(reader, queue);
     }
     for (const auto& [kind, supervision] : supervision_) {
-      if (is_covered(kind) && std::ranges::count(report_.kinds, kind) == 0) examine_view(kind);
+      if (is_covered(kind) && std::ranges::count(report_.kinds, kind) == 0)
+        examine_view(reader, kind);
     }
     if (report_.kinds.empty() && sees_watchers_) {
       add_advisory(Severity::fail, "no_queue", {}, "no queue was found in this database",
@@ -188,7 +191,7 @@ class Examination {
   }
 
   // Reads the kind's jobs from what its watchers share, unless the control database has them.
-  void read_jobs(const std::string& kind) {
+  void read_jobs(Connection& queue, const std::string& kind) {
     const Supervision& supervision = supervision_[kind];
     report_.watcher_seen = std::max(report_.watcher_seen, supervision.seen);
     const bool is_known = counts_.contains(kind);
@@ -203,6 +206,7 @@ class Examination {
       if (supervision.watched && supervision.watched->is_damaged) {
         counts.unreadable = "one of the tables ql3_watch_* is missing; run ql3 watch --yes";
       } else if (supervision.watched) {
+        watch::require_safe_login(queue, *supervision.watched);
         counts = jobs_.read_watched(*supervision.watched);
       }
     } catch (const StoreError& error) {
@@ -334,7 +338,7 @@ class Examination {
       bool is_readable = false;
       attempt(&queue, "the preset", [&] { is_readable = examine_preset(reader, queue); });
       if (!is_readable) return;
-      read_jobs(kind);
+      read_jobs(reader.connection(), kind);
       if (counts_.contains(kind) && counts_[kind]->unreadable) return;
       const bool sees_workers = attempt(&queue, "the workers", [&] {
         fleets_.push_back({kind, read_fleet(reader, queue), supervision_[kind], {}});
@@ -348,9 +352,9 @@ class Examination {
   }
 
   // A custom source has no trigger of ql3's, so only the supervisor's results tell of its workers.
-  void examine_view(const std::string& kind) {
+  void examine_view(inspect::QueueReader& reader, const std::string& kind) {
     report_.kinds.push_back(kind);
-    read_jobs(kind);
+    read_jobs(reader.connection(), kind);
     add({Severity::warn,
          "custom_source",
          kind,
@@ -369,7 +373,7 @@ class Examination {
   const ExaminerOptions& options_;
   Connection* const control_;
   JobSource jobs_;
-  bool is_standby_ = false;
+  bool is_read_only_ = false;
   bool sees_watchers_ = false;
   std::vector<Session> sessions_;
   std::vector<std::string> hidden_registries_;

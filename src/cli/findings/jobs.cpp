@@ -42,8 +42,10 @@ bool is_in_time(const JobGroup& group, const JobExamination& given) {
 }
 
 // A requeue is not advised while a session shows that the jobs' worker may be running. A lost
-// host leaves its sessions open, so those of a wrapper count only if they were used since.
+// host leaves its sessions open, so those of a wrapper count only if they were used since. So does
+// a job that was taken since, as under pm2.
 bool has_sign_of_life(const JobGroup& group, const JobExamination& given) {
+  if (group.worker.facts.silence.outlived) return true;
   const std::string tag = tag_in(group.worker.facts.incarnation);
   return std::ranges::any_of(given.sessions, [&](const Session& session) {
     if (!tag.empty()) {
@@ -214,9 +216,12 @@ std::vector<Finding> examine_dispatches(Connection& control, oncall::Overview& o
   std::vector<Finding> found;
   if (!overview.sees_dispatches) return found;
   for (const oncall::Row& row :
-       fetch(control, "SELECT reason FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 1")) {
+       fetch(control, "SELECT reason, halt FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 1")) {
     found.push_back(titled("halted", "dispatch", "none", "Dispatch is halted", row[0]));
     found.back().id.clear();
+    found.back().state = "halted";
+    // Every failover and restore halts dispatch, also in a database that only has jobs.
+    if (!row.has(1)) found.back().severity = Severity::warn;
   }
   std::vector<oncall::Row> rows =
       fetch(control,

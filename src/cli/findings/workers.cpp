@@ -238,18 +238,17 @@ class WorkerExamination {
             wrapper::tag_remedy("", "")};
   }
 
-  // One with jobs is named by the finding about those.
   void report_silent(const SupervisedFleet& queue, const Wrapper& wrapper) {
-    const auto is_its = [&](const oncall::JobGroup& jobs) {
-      return tag_in(jobs.worker.facts.incarnation) == wrapper.tag;
-    };
-    if (wrapper.ended_age || !tagged_sessions_.contains(wrapper.tag) ||
-        std::ranges::any_of(queue.running, is_its)) {
-      return;
+    bool is_in_use = tagged_sessions_.contains(wrapper.tag);
+    for (const oncall::JobGroup& jobs : queue.running) {
+      if (tag_in(jobs.worker.facts.incarnation) != wrapper.tag) continue;
+      if (jobs.state == "unknown" || jobs.state == "dead") return;  // their finding names it
+      is_in_use = true;
     }
+    if (wrapper.ended_age || !is_in_use) return;
     findings_.push_back(
         {Severity::warn, "wrapper_silent", queue.kind, wrapper.host,
-         fmt::format("its wrapper has been silent for {}, but a session still has its tag",
+         fmt::format("its wrapper has been silent for {}, but a job or a session still has its tag",
                      oncall::duration_text(wrapper.silent_for)),
          "if the worker is running, see in its log why ql3 run cannot reach the database"});
   }
