@@ -36,27 +36,34 @@ bool has_waiting_rule(const presets::Queue& queue) {
   return !QueueReader::section(queue, "waiting").empty();
 }
 
-void count_due_jobs(QueueReader& reader, const presets::Queue& queue, const std::string& query,
-                    const watch::ScriptValues& values, Waiting& waiting) {
+// By queue, the time from which its oldest job is due.
+using DueTimes = std::map<std::string, std::string>;
+
+DueTimes count_due_jobs(QueueReader& reader, const presets::Queue& queue, const std::string& query,
+                        const watch::ScriptValues& values, Waiting& waiting) {
+  DueTimes times;
   for (const nlohmann::json& row : reader.rows(queue, query, values)) {
     const WaitingGroup group{text_of(row, "queue"), number_of(row, "jobs").value_or(0),
                              std::max<std::int64_t>(number_of(row, "wait").value_or(0), 0)};
     waiting.all.jobs += group.jobs;
     waiting.all.oldest_wait = std::max(waiting.all.oldest_wait, group.oldest_wait);
     if (row.at("is_stalled") == true) waiting.stalled.push_back(group);
+    times[group.name] = text_of(row, "due");
   }
+  return times;
 }
 
 // A queue that deletes its finished jobs keeps no trace of a take, but its backlog changes.
 void drop_moving_queues(QueueReader& reader, const presets::Queue& queue, const std::string& query,
-                        const watch::ScriptValues& values, Waiting& waiting) {
+                        const watch::ScriptValues& values, const DueTimes& before,
+                        Waiting& waiting) {
   std::this_thread::sleep_for(second_look_pause);
   Waiting later;
-  count_due_jobs(reader, queue, query, values, later);
+  const DueTimes after = count_due_jobs(reader, queue, query, values, later);
   std::erase_if(waiting.stalled, [&](const WaitingGroup& group) {
     const auto now = std::ranges::find(later.stalled, group.name, &WaitingGroup::name);
     return now == later.stalled.end() || now->jobs < group.jobs ||
-           now->oldest_wait <= group.oldest_wait;
+           after.at(group.name) != before.at(group.name);
   });
 }
 
@@ -123,15 +130,16 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   const bool has_names = taken.find("@of_queue@") != std::string::npos;
   const std::string taken_here = watch::fill_script(taken, {{"of_queue", "= w.queue"}});
   const std::string query = fmt::format(
-      "SELECT queue, jobs, {} AS wait, CASE WHEN due < @since@ THEN ({}) IS NOT TRUE END"
+      "SELECT queue, jobs, due, {} AS wait, CASE WHEN due < @since@ THEN ({}) IS NOT TRUE END"
       " AS is_stalled FROM ({}) AS w (queue, jobs, due) WHERE jobs > 0 ORDER BY due",
       seconds_since("due"), taken_here, QueueReader::section(queue, "waiting"));
-  count_due_jobs(reader, queue, query, values, waiting);
+  const DueTimes times = count_due_jobs(reader, queue, query, values, waiting);
   if (waiting.stalled.empty()) return waiting;
 
   LatestTake latest;
   if (has_notes && has_names) latest = read_latest_take(reader, queue, taken, values);
-  if (!has_notes || latest.is_recent) drop_moving_queues(reader, queue, query, values, waiting);
+  if (!has_notes || latest.is_recent)
+    drop_moving_queues(reader, queue, query, values, times, waiting);
   if (latest.is_deleted || read_condition(reader, queue, section("unnamed_take"), values) == true) {
     waiting.doubt = StallDoubt::deleted_jobs;
   }
