@@ -10,9 +10,10 @@ import time
 from pathlib import Path
 
 import psycopg2
+import truth
 from server import Server
 from tcp_proxy import TcpProxy
-from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, start_pooler, vanish
+from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, start_pooler, stopped, vanish
 from wrapped import until as wait_until
 
 T = 30
@@ -138,6 +139,7 @@ class Rig:
         self.cleanup, self.checks, self.notes, self.routes = contextlib.ExitStack(), [], [], []
         self.login, self.password, self.session, self.began = self.name, "first", None, None
         self.peer_program = PROGRAM
+        self.hosts, self.promise, self.excused = [], None, set()
 
     def open(self, server=None, attacher=PROGRAM):
         self.server = server or shared_server()
@@ -152,7 +154,7 @@ class Rig:
         self.add_queue("jobs", attacher)
         if self.mutation:
             self.mutation(self)
-        self.supervisor = self.start(Logged([PROGRAM, "supervise", "--recheck", "2s"], env={"QL3_DSN": self.admin_dsn()}))
+        self.supervisor = self.start(Logged([PROGRAM, "supervise", "--recheck", "2s", "--metrics", "127.0.0.1:0"], env={"QL3_DSN": self.admin_dsn()}))
         return self
 
     def add_queue(self, table, program=PROGRAM):
@@ -221,6 +223,7 @@ class Rig:
         route = route or self.route()
         host = self.start(Host(self, name, habit, route, wrapper_route or route, program, options))
         self.cleanup.callback(lambda: send(host.cut, signal.SIGCONT))
+        self.hosts.append(host)
         return host
 
     def settle(self, host, sign="backend IS NOT NULL"):
@@ -238,6 +241,7 @@ class Rig:
                  self.host("bystander", "idle", program=self.peer_program)] if self.several else []
         self.settle(self.victim, sign or (RENEWED if route else "backend IS NOT NULL"))
         self.peers = [self.settle(peer, RENEWED) for peer in peers]
+        self.promise = truth.promised_seconds(self.world().findings(), self.victim.column("host"), self.victim.pid)
         return self.victim
 
     def event(self):
@@ -251,6 +255,26 @@ class Rig:
         return [name for name, _ in itertools.groupby(path.read_text().split("\n")[:-1])] if path.exists() else []
 
     # Results
+
+    def jobs(self):
+        rows = self.value("SELECT json_agg(j) FROM (SELECT id, status, deaths FROM jobs"
+                          " LEFT JOIN ql3_queue_jobs.ql3_jobs_deaths ON job_id = id::text) AS j") or []
+        appended = truth.writers([self.folder / f"job.{row['id']}" for row in rows if self.runs(row["id"])])
+        paused = [host.name for host in self.hosts if stopped([host.pid])]
+        return {str(row["id"]): truth.Job(
+            "waiting" if row["status"] == "queued" else row["status"], self.runs(row["id"]),
+            # A worker that ql3 has presumed dead runs on until its wrapper learns of that, as the user has asked.
+            [name for name in dict.fromkeys(self.runs(row["id"])[bool(row["deaths"]):])
+             if name in paused + appended[self.folder / f"job.{row['id']}"]], row["deaths"] or 0) for row in rows}
+
+    def world(self):
+        def launch(*words):
+            return self.start(Logged([PROGRAM, *words], env={"QL3_DSN": self.admin_dsn()}))
+        is_cut_off = any(host.poll() is None and not host.column("renewed_at > now() - interval '5 s' AND presumed_at IS NULL") for host in self.hosts)
+        return truth.World("jobs", launch, self.jobs, [self.supervisor], self.excused, is_cut_off)
+
+    def compare_with_truth(self):
+        self.checks += truth.compare(self.world())
 
     def check(self, good, name):
         logs = (f"{process.args[1]}: {process.output()}" for process in (self.victim, *self.peers, self.supervisor))
@@ -272,6 +296,9 @@ class Rig:
         # On an overloaded machine, another wrapper can lose its connection, which rightly rules out "closed".
         if self.value(f"SELECT count(returned_at) FROM {INCARNATIONS} AS i WHERE to_jsonb(i) -> 'lost_session' IS DISTINCT FROM 'false'") and rule == "closed":
             rule = self.victim.column("presumed_by")
+        if self.promise:
+            seconds = self.promise[rule != "closed"]
+            self.check(took < seconds + truth.PROMISE_MARGIN, f"truth: the job is back in the {seconds} s that doctor promised")
         self.supervisor.expect("requeued")
         self.check(f'presumed dead by the rule "{rule}"' in self.supervisor.output() and took > (T - 4 if rule == "silent" else 5),
                    f'the job runs again, by the rule "{rule}"')

@@ -113,6 +113,7 @@ def run(server, cell):
         try:
             cell.scenario.play(site)
             assert site.checks, "the scenario checks nothing"
+            site.checks += site.outcome.compare()
         except MissingPrivilege as error:
             site.ok(True, f"# SKIP {error}")
         except Exception:

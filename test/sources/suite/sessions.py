@@ -22,7 +22,8 @@ WRITES = {
 class SessionWorker:
     def __init__(self, site, wrapped=True):
         self.site, self.tag = site, f"ql3:{next(numbers):016x}" if wrapped else "web"
-        self.db = site.connect(application_name=self.tag)
+        self.db, self.jobs = site.connect(application_name=self.tag), set()
+        site.outcome.sessions.append(self)
         if wrapped:
             self.call("register(%s, '1 hour', 'elsewhere', 1, '1 second', false)", self.tag)
 
@@ -39,9 +40,13 @@ class SessionWorker:
 
     def take(self, job):
         self.write(job, WRITES[self.site.kind][0])
+        for other in self.site.outcome.sessions:
+            other.jobs.discard(job)
+        self.jobs.add(job)
 
     def take_over(self, job):
         self.write(job, WRITES[self.site.kind][1])
+        self.jobs.add(job)
 
     def edit(self, job):
         self.write(job, WRITES[self.site.kind][2])

@@ -13,6 +13,8 @@ import tap
 from tcp_proxy import TcpProxy
 from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, until, vanish
 
+from suite.outcome import Outcome
+
 numbers = itertools.count()
 
 
@@ -54,6 +56,7 @@ class Server(tap.Throwaway):
 
 class Worker(Logged):
     """A worker, with its wrapper if it has one."""
+    name, outcome = None, None
 
     def kill(self):
         """Kills the worker alone, so that the wrapper records its exit."""
@@ -62,6 +65,8 @@ class Worker(Logged):
 
     def vanish(self):
         """Kills the worker together with its wrapper, as the end of a container or a host does."""
+        if self.outcome:
+            self.outcome.note_promise(self)
         vanish(self.tree())
         self.wait(90)
 
@@ -73,6 +78,7 @@ class Site:
         self.server, self.source, self.mode, self.kind = server, source, mode, source.kind
         self.database = database or f"site_{next(numbers)}"
         self.processes, self.sessions, self.checks, self.ids = [], [], [], {}
+        self.outcome = Outcome(self)
         self.folder = SCRATCH / self.database
         self.folder.mkdir(exist_ok=True)
         server.execute(f"CREATE DATABASE {self.database} OWNER app TEMPLATE {template or server.template(source)}")
@@ -145,6 +151,8 @@ class Site:
         """Attaches the source with the options `attach`, and starts the mode's supervisor with `options`."""
         if "--recheck" not in options:
             options += ("--recheck", "1s")
+        if "--metrics" not in options:
+            options += ("--metrics", "127.0.0.1:0")
         if self.mode == "supervise":
             self.attach(*attach)
             command = ("supervise",)
@@ -154,6 +162,7 @@ class Site:
             command = ("watch", "--yes", *(() if self.is_attached() else self.source.watch_options))
         self.supervisor = self.start(PROGRAM, *command, *options, **environment)
         self.supervisor.expect("supervising as")
+        self.outcome.supervisors.append(self.supervisor)
         return self.supervisor
 
     # Workers
@@ -168,7 +177,10 @@ class Site:
             if not may_name_hosts():
                 raise MissingPrivilege("unshare is not permitted")
             command = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, *command]
-        return self.start(*command, kind=Worker, WORKER=name, **environment)
+        worker = self.outcome.workers[name] = self.start(*command, kind=Worker, WORKER=name, **environment)
+        worker.name, worker.outcome = name, self.outcome
+        self.outcome.has_odd_worker |= not program or not tags_url or bool({"DATABASE_URL", "QL3_DSN", "NAMED"} & set(environment))
+        return worker
 
     def hold(self, name, *jobs, options=(), **keywords):
         """Enqueues the jobs, and returns a new worker that runs all of them. No other worker may have a free slot."""
