@@ -147,6 +147,7 @@ SELECT j.id::bigint,
     RETURN false;
   END IF;
   is_last_attempt := job.attempts >= job.max_attempts;
+  may_spare_deploy := job.max_attempts > 1;
   -- remove_job(), and a new job with the same key, use up the attempts of a running job.
   may_be_spared := job.is_removed IS NOT TRUE;
 

@@ -82,6 +82,7 @@ j.attempted_at AT TIME ZONE 'UTC'
     RETURN false;
   END IF;
   is_last_attempt := job.attempt >= job.max_attempts;
+  may_spare_deploy := job.max_attempts > 1;
 
 -- Requeues or discards the job as the Lifeline plugin does, with backoff from the second death.
 -- Define: change_job

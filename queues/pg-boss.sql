@@ -148,6 +148,7 @@ SELECT j.id,
   END IF;
   job_key := judged_id || '/' || job.name;
   is_last_attempt := job.retry_count >= job.retry_limit;
+  may_spare_deploy := job.retry_limit > 0;
 
 -- Retries or fails the job as pg-boss's own expiry does.
 -- Define: change_job

@@ -80,6 +80,7 @@ j.attempted_at
     RETURN false;
   END IF;
   is_last_attempt := job.attempt >= job.max_attempts;
+  may_spare_deploy := job.max_attempts > 1;
 
 -- Cancels, discards or retries the job as River's JobRescuer does.
 -- Define: change_job

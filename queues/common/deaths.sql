@@ -5,6 +5,10 @@ CREATE TABLE IF NOT EXISTS @home@.@prefix@_deaths (
   failed  boolean NOT NULL,
   died_at timestamptz NOT NULL
 );
+ALTER TABLE @home@.@prefix@_deaths
+  ADD COLUMN IF NOT EXISTS shutdowns integer NOT NULL DEFAULT 0,  -- these are not among the deaths
+  -- It has failed in a shutdown, which --spare-deploys would have prevented.
+  ADD COLUMN IF NOT EXISTS was_sparable boolean NOT NULL DEFAULT false;
 CREATE INDEX IF NOT EXISTS @prefix@_deaths_died_at ON @home@.@prefix@_deaths (died_at);
 
 -- Counts a death and decides whether the job fails. The count restarts if an operator retries a
@@ -26,7 +30,7 @@ BEGIN
   IF stop = 'spared' THEN
     DELETE FROM @home@.@prefix@_deaths WHERE job_id = job AND is_new_job;
     -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
-    death := ROW(job, 0, @settings@::jsonb ->> 'on_death' = 'fail', now());
+    death := ROW(job, 0, @settings@::jsonb ->> 'on_death' = 'fail', now(), 0, false);
     RETURN death;
   END IF;
   INSERT INTO @home@.@prefix@_deaths
@@ -38,17 +42,62 @@ BEGIN
     total := CASE WHEN NOT death.failed AND is_new_job IS NOT TRUE THEN death.deaths + 1 ELSE 1 END;
     INSERT INTO @home@.@prefix@_deaths
     VALUES (job, total,
-            (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now())
+            (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now(),
+            CASE WHEN death.failed OR is_new_job AND death.deaths > 0 THEN 0 ELSE death.shutdowns END)
     RETURNING * INTO death;
   END IF;
 
-  -- Once is enough for a batch of jobs.
   IF current_setting('@cache@_pruned', true) IS DISTINCT FROM 'on' THEN
-    PERFORM set_config('@cache@_pruned', 'on', true);
-    DELETE FROM @home@.@prefix@_deaths
-     WHERE ctid = ANY (ARRAY(SELECT ctid FROM @home@.@prefix@_deaths
-                              WHERE died_at < now() - interval '30 days'
-                              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+    PERFORM @home@.@prefix@_prune_deaths();
+  END IF;
+  RETURN death;
+END $$;
+
+-- Once is enough for a batch of jobs.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_prune_deaths() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM set_config('@cache@_pruned', 'on', true);
+  DELETE FROM @home@.@prefix@_deaths
+   WHERE ctid = ANY (ARRAY(SELECT ctid FROM @home@.@prefix@_deaths
+                            WHERE died_at < now() - interval '30 days'
+                            LIMIT 1000 FOR UPDATE SKIP LOCKED));
+END $$;
+
+-- A liveness probe and a memory guard send SIGTERM too, and a job may cause them to. So only its first
+-- 20 shutdowns are not deaths.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_excuses_shutdown(job text, is_new_job boolean)
+RETURNS boolean LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  RETURN NOT EXISTS (SELECT FROM @home@.@prefix@_deaths
+                      WHERE job_id = job AND shutdowns >= 20 AND NOT failed
+                        AND (is_new_job AND deaths > 0) IS NOT TRUE);
+END $$;
+
+-- Counts a shutdown in place of a death. The result is that of a first death, so the job runs again
+-- at once. With --spare-deploys it has no deaths, and the caller gives the attempt back.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_count_shutdown(
+  job text, last_attempt boolean, may_spare boolean, is_new_job boolean)
+RETURNS @home@.@prefix@_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  never_repeats constant boolean := (@settings@::jsonb ->> 'on_death' = 'fail') IS TRUE;
+  is_spared constant boolean := may_spare AND NOT never_repeats AND @settings@::jsonb ? 'spare_deploys';
+  fails constant boolean := never_repeats OR last_attempt IS TRUE AND NOT is_spared;
+  death @home@.@prefix@_deaths;
+BEGIN
+  DELETE FROM @home@.@prefix@_deaths WHERE job_id = job RETURNING * INTO death;
+  IF NOT FOUND OR death.failed OR is_new_job AND death.deaths > 0 THEN
+    death.deaths := 0;
+    death.shutdowns := 0;
+  END IF;
+  INSERT INTO @home@.@prefix@_deaths
+  VALUES (job, death.deaths, fails, now(), death.shutdowns + 1, fails AND may_spare AND NOT never_repeats)
+  RETURNING * INTO death;
+  death.deaths := CASE WHEN is_spared THEN 0 ELSE 1 END;
+  IF current_setting('@cache@_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM @home@.@prefix@_prune_deaths();
   END IF;
   RETURN death;
 END $$;

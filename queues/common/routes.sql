@@ -69,7 +69,8 @@ BEGIN
            lost_session = CASE WHEN was_away THEN reconnected ELSE lost_session END,
            -- PgBouncer's application_name_add_host appends the address of its client.
            has_own_pool = pooled AND NOT inet_client_addr() <<= ANY ('{127.0.0.0/8,::1}')
-                          AND substring(current_setting('application_name') FROM ' - (unix|.*(?=:))')
+                          AND substring(current_setting('application_name')
+                                        FROM ' - [[]?(unix|[0-9a-f.:]+(?=[]]?:[0-9]+$))')
                               IN ('unix', '127.0.0.1', '::1', host(inet_client_addr()))
      WHERE id = me.id;
   END IF;

@@ -31,6 +31,8 @@ $$;
 
 -- Include: presume
 
+-- Include: shutdowns
+
 -- Whether the end of a wrapper's container would show that this job of it can be requeued.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_is_sole_holder(job_id anyelement, worker text)
 RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -42,6 +44,9 @@ CREATE OR REPLACE VIEW @source@ AS
 SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
                THEN @home@.@prefix@_silence(incarnation, incarnation_state,
                                             @home@.@prefix@_is_sole_holder(id, incarnation))
+                    || CASE WHEN incarnation IN (SELECT @home@.@prefix@_shut_down())
+                            THEN '{"shutdown": true}'::jsonb ELSE '{}' END
+               WHEN incarnation IN (SELECT @home@.@prefix@_shut_down()) THEN '{"shutdown": true}'
           END AS incarnation_silence
   FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned())
  WHERE (SELECT @home@.@prefix@_intact(false));

@@ -132,6 +132,7 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
   END IF;
 
   is_new_job := ql3_deaths = 0;
+  may_spare_deploy := false;
   IF @can_fail@ AND @has_fail_when@ THEN
     @as_the_application@;
     SELECT (@fail_when@) INTO is_last_attempt FROM @table@ WHERE @is_wanted_row@;
@@ -142,7 +143,7 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
 -- Define: change_job
   -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
   must_fail := @can_fail@ AND (death.failed OR is_last_attempt IS TRUE OR NOT @can_requeue@);
-  ql3_deaths := greatest(ql3_deaths, death.deaths);
+  ql3_deaths := greatest(ql3_deaths, CASE WHEN stop = 'shutdown' THEN 0 ELSE death.deaths END);
   IF NOT must_fail AND @may_have_limits@ THEN
     PERFORM @home@.@prefix@_require_attempt(judged_id, ql3_keys, false);
   END IF;
@@ -225,6 +226,9 @@ DECLARE
   stop constant text := @home@.@prefix@_stop_effect_on(worker, job_id, taken_at);
 BEGIN
   RETURN CASE WHEN stop = 'repeated' THEN 'overrun'
+              WHEN stop IS NULL AND worker IN (SELECT @home@.@prefix@_shut_down())
+                   AND @home@.@prefix@_excuses_shutdown(job_id, deaths = 0)
+                   AND @settings@::jsonb ->> 'on_death' <> 'fail' THEN NULL
               WHEN stop IS DISTINCT FROM 'spared' AND deaths + 1 >= @max_deaths@ THEN 'crash loop' END;
 END $$;
 

@@ -11,8 +11,9 @@ DECLARE
   is_last_attempt boolean := false;   -- by the queue's own limit
   is_new_job boolean := false;        -- earlier deaths under this key were those of another job
   may_be_spared boolean := true;      -- a stop that was meant for another job costs it no attempt
+  may_spare_deploy boolean := true;   -- it permits a second attempt, and can be given one back
   -- Changing the job reads the first two, and sets the third.
-  stop text;                          -- see stop_effect_on
+  stop text;                          -- see stop_effect_on; or 'shutdown'
   death @home@.@prefix@_deaths;
   fate text;                          -- requeued, delayed, failed or cancelled
   unused text;                        -- an assignment is far cheaper than PERFORM
@@ -35,7 +36,15 @@ BEGIN
       stop := 'named';
     END IF;
   END IF;
-  death := @home@.@prefix@_count_death(job_key, is_last_attempt, stop, is_new_job);
+  IF stop IS NULL AND evidence -> 'shutdown' = 'true' THEN
+    stop := CASE WHEN @home@.@prefix@_excuses_shutdown(job_key, is_new_job) THEN 'shutdown' END;
+  END IF;
+  IF stop = 'shutdown' THEN
+    death := @home@.@prefix@_count_shutdown(job_key, is_last_attempt, may_be_spared AND may_spare_deploy,
+                                            is_new_job);
+  ELSE
+    death := @home@.@prefix@_count_death(job_key, is_last_attempt, stop, is_new_job);
+  END IF;
 
   -- 4. Keep a worker that may be alive from changing the job later, and requeue or fail the job.
 @fence_holders@

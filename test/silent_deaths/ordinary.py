@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import signal
 import socket
 import struct
@@ -13,7 +14,7 @@ import psycopg2
 from release import build_cli
 from rig import RENEWED, T, new_server, until
 from rows import ROWS, rotate_password, row
-from wrapped import Session, dsn_of, send
+from wrapped import PROGRAM, Logged, Session, dsn_of, send
 
 
 @contextlib.contextmanager
@@ -296,6 +297,27 @@ def login_allowed_before_the_retry(rig):
     time.sleep(2.5)
     rig.check(victim.column("presumed_at IS NULL"), "one test connection proves nothing")
     victim.route.restore()
+    rig.expect_unharmed()
+
+
+def warnings_of_doctor(rig):
+    doctor = rig.start(Logged([PROGRAM, "--log-level", "error", "doctor", "--json"], env={"QL3_DSN": rig.admin_dsn()}))
+    doctor.wait(150)
+    return [each["text"] for each in json.loads(doctor.output())["findings"] if each["check"] == "wrapper_locked_out"]
+
+
+@row()
+def wrapper_keeps_an_old_password(rig):
+    victim = rig.open().cast(options=("--presume-dead", "12s"))
+    rig.check(not warnings_of_doctor(rig), "doctor does not warn at first")
+    rotate_password(rig)
+    rig.event()
+    until(lambda: victim.column("refusal = 'login'"), "its own test connection")
+    rig.check(any("can no longer log in" in text for text in warnings_of_doctor(rig)), "it warns while the wrapper still has its session")
+    victim.lose_sessions(of_worker=False)
+    until(lambda: victim.column("worker_active_at > renewed_at + interval '7 s'"), "the worker's statements")
+    rig.check(any("while the worker can" in text for text in warnings_of_doctor(rig)), "and once it has lost it")
+    rig.value(f"REVOKE has_password FROM {rig.login}")
     rig.expect_unharmed()
 
 

@@ -63,9 +63,10 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
   if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);
   if (const std::string own = own_record_text(*job); !own.empty())
     briefing.evidence.emplace_back("queue", own);
-  // After a presumption, the earlier attempt may still be running.
+  // After a presumption, the earlier attempt may still be running. A shutdown explains a restart.
   if (const auto last = oncall::last_recovery(connection, job->kind, job->id);
-      last && !presumption_rule(*last).empty()) {
+      last &&
+      (!presumption_rule(*last).empty() || last->find("was shut down") != std::string::npos)) {
     briefing.evidence.emplace_back("requeued", *last);
   }
   if (job->state != "alive" && !job->advice.empty())

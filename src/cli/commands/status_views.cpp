@@ -2,9 +2,13 @@
 
 #include <algorithm>
 
+#include <map>
+#include <set>
+
 #include <fmt/format.h>
 
 #include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
 #include "client/store_error.hpp"
 #include "core/parking.hpp"
@@ -103,7 +107,7 @@ const Query queries[] = {
      "jobs that keep killing workers",
      "SELECT kind, id, deaths, " + oncall::age_of("last_death") + " FROM (" +
          oncall::recent_deaths_query() +
-         ") AS jobs WHERE deaths > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 4",
+         ") AS jobs WHERE deaths > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 100",
      {"kind", "id", "deaths", "since_last"},
      next_of_job},
     {"dispatches",
@@ -160,6 +164,22 @@ std::string shown(const nlohmann::ordered_json& value, const std::string& column
   return std::string(cut_text(text, cell_width - 1)) + "…";
 }
 
+// Keeps the first four jobs that are running or will run again, as far as their queues tell.
+void keep_unfinished_jobs(nlohmann::ordered_json& rows) {
+  std::map<std::string, std::vector<std::string>> ids;
+  for (const auto& row : rows) ids[row.at("kind")].push_back(row.at("id"));
+  std::map<std::string, std::optional<std::set<std::string>>> unfinished;
+  if (oncall::QueueFacts* const facts = oncall::queue_facts()) {
+    for (const auto& [kind, jobs] : ids) unfinished[kind] = facts->unfinished(kind, jobs);
+  }
+  auto kept = nlohmann::ordered_json::array();
+  for (const auto& row : rows) {
+    const auto& known = unfinished[row.at("kind")];
+    if (kept.size() < 4 && (!known || known->contains(row.at("id")))) kept.push_back(row);
+  }
+  rows = std::move(kept);
+}
+
 }  // namespace
 
 std::optional<std::vector<Section>> read_sections(Connection& connection) {
@@ -181,6 +201,7 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
       if (error.code() == StoreCode::denied) return std::nullopt;
       throw;
     }
+    if (section.name == "crash_loops") keep_unfinished_jobs(section.rows);
     sections.push_back(std::move(section));
   }
   return sections;

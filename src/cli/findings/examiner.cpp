@@ -10,6 +10,7 @@
 #include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/control/routing.hpp"
+#include "cli/findings/deploys.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/waiting.hpp"
 #include "cli/presets/damage.hpp"
@@ -344,6 +345,7 @@ class Examination {
         fleets_.push_back({kind, read_fleet(reader, queue), supervision_[kind], {}});
         if (counts_.contains(kind)) fleets_.back().running = counts_[kind]->groups;
         examine_running_option(reader, queue);
+        add_all(examine_deploys(reader, queue));
         add_all(examine_timeouts(reader, queue, fleets_.back().fleet, sessions_));
       });
       if (!sees_workers) return;

@@ -76,7 +76,10 @@ Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
           .lease = is_set("freezes") ? number_of(row, "lease") : std::nullopt,
           .presume_after = number_of(row, "presume_after"),
           .has_fast_rule = number_of(whole, "backend").has_value(),
-          .forking_fix = is_set("hides_children") ? forking_fix(queue) : ""};
+          .forking_fix = is_set("hides_children") ? forking_fix(queue) : "",
+          .refusal = text_of(whole, "refusal"),
+          .is_outlived = row.at("is_outlived") == true,
+          .has_own_pool = is_set("has_own_pool")};
 }
 
 }  // namespace

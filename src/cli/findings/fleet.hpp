@@ -27,6 +27,9 @@ struct Wrapper {
   oncall::Seconds presume_after;  // with --presume-dead
   bool has_fast_rule = false;
   std::string forking_fix = {};  // empty unless the death of a child may go unnoticed
+  std::string refusal = {};      // why its last test connection failed: "login" or "connection"
+  bool is_outlived = false;      // it is silent, and its worker has just sent a statement
+  bool has_own_pool = false;     // its pooler runs on its own host
 };
 
 struct Session {

@@ -31,6 +31,38 @@ Finding missing_witness(const Wrapper& wrapper, bool shares_role) {
 
 }  // namespace
 
+std::optional<Finding> lockout_of(const Wrapper& wrapper) {
+  if (!wrapper.presume_after) return std::nullopt;
+  const auto warning = [&](const char* check, std::string text, const char* fix) {
+    return Finding{Severity::warn, check, {}, wrapper.host, std::move(text), fix};
+  };
+  const std::string harm = fmt::format("its jobs start twice after {} without a statement",
+                                       oncall::duration_text(*wrapper.presume_after));
+  if (wrapper.is_outlived) {
+    return warning("wrapper_locked_out",
+                   "its wrapper cannot connect while the worker can, so " + harm,
+                   "see the cause in its log; if passwords rotate, add passfile=FILE to QL3_DSN");
+  }
+  if (!wrapper.is_live) return std::nullopt;
+  if (wrapper.refusal == "login") {
+    return warning("wrapper_locked_out",
+                   "its wrapper can no longer log in; once that loses its session, " + harm,
+                   "restart it; if passwords rotate, add passfile=FILE to QL3_DSN");
+  }
+  if (!wrapper.refusal.empty()) {
+    return warning("wrapper_locked_out",
+                   "its wrapper cannot open a new connection, so it recovers no lost worker's jobs",
+                   "leave one connection free for the role, also in a pooler");
+  }
+  // A witness on another host has another pool, and does not notice that this one is full.
+  if (wrapper.has_own_pool) {
+    return warning("pool_shared",
+                   "its wrapper uses this host's pool; if transactions fill that, " + harm,
+                   "give ql3 run a direct connection with QL3_DSN, and leave the worker pooled");
+  }
+  return std::nullopt;
+}
+
 Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all) {
   if (!wrapper.presume_after && !wrapper.lease) {
     return {Severity::warn,

@@ -58,8 +58,10 @@ class WorkerExamination {
 
   std::vector<Finding> run() {
     for (const auto& [tag, entry] : wrappers_) {
+      const std::optional<Finding> lockout = lockout_of(*entry.second);
+      if (lockout) findings_.emplace_back(*lockout).kind = entry.first->kind;
       if (!entry.second->is_live) {
-        report_silent(*entry.first, *entry.second);
+        if (!lockout) report_silent(*entry.first, *entry.second);
         continue;
       }
       Finding finding = examine(*entry.second);

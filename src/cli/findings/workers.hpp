@@ -1,6 +1,7 @@
 // Decides which workers are protected.
 #pragma once
 
+#include <optional>
 #include <span>
 
 #include "cli/findings/finding.hpp"
@@ -18,6 +19,9 @@ struct SupervisedFleet {
 
 // What happens to the jobs if the wrapper's container is lost. `all` are those of its database.
 Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all);
+
+// A warning if a live worker may be presumed dead because its wrapper cannot connect.
+std::optional<Finding> lockout_of(const Wrapper& wrapper);
 
 // A wrapper registers with every queue of its database, and gets one finding for all of them.
 std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,

@@ -9,10 +9,11 @@ namespace ql3::cli::oncall {
 
 namespace {
 
-// Two deploys can interrupt a healthy job twice. A custom source does not tell whether a job has
+// Two lost hosts can interrupt a healthy job twice. A custom source does not tell whether a job has
 // finished or awaits a retry, so a loop also counts as over after an hour without a death.
 constexpr const char* crash_loop_condition =
-    "deaths >= 3 AND last_death > pg_catalog.statement_timestamp() - interval '1 hour'";
+    "(deaths >= 3 OR shutdowns > 20) AND last_death > pg_catalog.statement_timestamp() - interval "
+    "'1 hour'";
 
 }  // namespace
 
@@ -28,7 +29,7 @@ std::string recent_deaths_query(const std::string& history) {
 
 std::string crash_loops_query(const std::string& history) {
   return fmt::format(
-      "SELECT kind, id, deaths, {} FROM ({}) AS jobs WHERE {}"
+      "SELECT kind, id, deaths, {}, shutdowns FROM ({}) AS jobs WHERE {}"
       " ORDER BY deaths DESC, last_death DESC, id",
       age_of("last_death"), recent_deaths_query(history), crash_loop_condition);
 }
@@ -42,7 +43,7 @@ std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFac
   std::optional<CrashLoop> worst;
   for (const Row& row : rows) {
     if (unfinished && !unfinished->contains(row[1])) continue;
-    if (!worst) worst = CrashLoop{row[0], row[1], row.number(2), row.age(3), 0};
+    if (!worst) worst = CrashLoop{row[0], row[1], row.number(2), row.age(3), 0, row.number(4)};
     ++worst->jobs;
   }
   return worst;
@@ -57,6 +58,12 @@ std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::stri
 }
 
 std::string deaths_text(const CrashLoop& loop) {
+  if (loop.shutdowns > 20) {
+    return fmt::format(
+        "{} of its workers were shut down, the last {}, so it outlasts the grace period or causes "
+        "the shutdowns",
+        loop.shutdowns, ago(loop.since_last));
+  }
   return fmt::format("{} of its workers have died, the last {}", loop.deaths, ago(loop.since_last));
 }
 

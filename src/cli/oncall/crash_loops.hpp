@@ -5,17 +5,22 @@
 
 namespace ql3::cli::oncall {
 
-// A query on @history@ for kind, id, deaths and last_death in the last day. It reads only recent
-// history, so its cost does not grow. A requeue by an operator is not a death, and ql3 watch can
-// conclude one attempt several times.
+// A query on @history@ for kind, id, deaths, last_death and shutdowns in the last day. It reads
+// only recent history, so its cost does not grow. A requeue by an operator is not a death, nor are
+// a job's first 20 shutdowns, and ql3 watch can conclude one attempt several times.
 inline constexpr const char* recent_deaths_template = R"sql(
-  SELECT kind, id, pg_catalog.count(*) AS deaths, pg_catalog.max(judged_at) AS last_death
-    FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at
-            FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at
-                    FROM @history@ LIMIT 10000) AS recent
-           WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
-             AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
-           GROUP BY kind, id, run_id, lost_at) AS attempts
+  SELECT kind, id, pg_catalog.count(*) FILTER (WHERE is_death) AS deaths,
+         pg_catalog.max(judged_at) FILTER (WHERE is_death) AS last_death,
+         pg_catalog.count(*) FILTER (WHERE is_shutdown) AS shutdowns
+    FROM (SELECT *, NOT is_shutdown OR pg_catalog.row_number() OVER (
+                      PARTITION BY kind, id, is_shutdown ORDER BY judged_at) > 20 AS is_death
+            FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at,
+                         pg_catalog.bool_or(evidence ->> 'shutdown'::text IS NOT NULL) AS is_shutdown
+                    FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at, evidence
+                            FROM @history@ LIMIT 10000) AS recent
+                   WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
+                     AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
+                   GROUP BY kind, id, run_id, lost_at) AS attempts) AS ends
    GROUP BY kind, id)sql";
 
 std::string recent_deaths_query(const std::string& history = "ql3.history");
@@ -28,6 +33,7 @@ struct CrashLoop {
   std::int64_t deaths = 0;
   Seconds since_last;
   std::int64_t jobs = 1;  // how many jobs of the kind are in a crash loop
+  std::int64_t shutdowns = 0;
 };
 
 bool can_read_history(Connection& connection);

@@ -39,6 +39,13 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "attempt limit, or 5 if it stores none)")
       ->check(CLI::Range(1, 1'000'000));
   add_max_runtime(app, into.max_runtime);
+  CLI::Option* const spare = app.add_flag_callback(
+      "--spare-deploys", [&into] { into.spare_deploys = true; },
+      "give a job its attempt back if its worker was shut down, up to 20 times (needs ql3 run)");
+  app.add_flag_callback(
+         "--no-spare-deploys", [&into] { into.spare_deploys = false; },
+         "undo an earlier --spare-deploys")
+      ->excludes(spare);
   CLI::Option* const no_trigger = app.add_flag_callback(
       "--no-trigger", [&into] { into.form = Form::column; },
       "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");

@@ -45,6 +45,13 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   if (queue.installed_revision < queue.preset.revision) settings.allow_published = false;
   if (request.allow_published) settings.allow_published = true;
   if (request.max_runtime) settings.max_runtime = *request.max_runtime;
+  settings.spare_deploys = request.spare_deploys.value_or(settings.spare_deploys);
+  if (request.spare_deploys == true && settings.table) {
+    log::warn("--spare-deploys has no effect on {}: ql3 cannot give its jobs an attempt back",
+              settings.kind);
+  } else if (request.spare_deploys == true && settings.fail_on_death) {
+    log::warn("--spare-deploys has no effect with --on-death fail");
+  }
   if (request.max_deaths) {
     if (settings.fail_on_death) log::warn("--max-deaths has no effect with --on-death fail");
     settings.max_deaths = request.max_deaths;
@@ -154,7 +161,7 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
       !request.objects.empty() || request.allow_published || request.max_runtime ||
-      request.has_fence.has_value() || request.form) {
+      request.has_fence.has_value() || request.spare_deploys.has_value() || request.form) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -214,6 +221,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
   }
   if (request.has_fence.value_or(settings.has_fence) != settings.has_fence) return true;
   if (request.form && request.form != installed.preset.form) return true;
+  if (request.spare_deploys.value_or(settings.spare_deploys) != settings.spare_deploys) return true;
   return (request.max_deaths && request.max_deaths != settings.max_deaths) ||
          request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;
 }

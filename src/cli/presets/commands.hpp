@@ -41,6 +41,7 @@ struct AttachRequest {
   std::string kind;
   std::optional<int> max_deaths;
   std::optional<Milliseconds> max_runtime;  // 0: off
+  std::optional<bool> spare_deploys;
   std::string on_death;
   std::optional<bool> trust_pooler;
   std::optional<bool> has_fence;

@@ -73,6 +73,7 @@ std::string installation_comment(const Queue& queue) {
   if (settings.max_deaths) stored["max_deaths"] = *settings.max_deaths;
   if (settings.max_runtime.count() != 0) stored["max_runtime_ms"] = settings.max_runtime.count();
   if (!settings.has_fence) stored["no_fence"] = true;
+  if (settings.spare_deploys) stored["spare_deploys"] = true;
   if (queue.preset.form == Form::column) stored["no_trigger"] = true;
   if (settings.table) {
     stored["table"] = queue.preset.table;

@@ -14,7 +14,9 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
-bool takes_entry_tests(const Registration& registration) { return registration.table.tests_entry; }
+bool takes_entry_tests(const Registration& registration) {
+  return registration.table.has_revision_5;
+}
 
 // A password in the connection string or the environment can expire while the session lasts. That
 // must show before the session is lost.

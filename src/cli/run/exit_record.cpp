@@ -27,12 +27,16 @@ constexpr std::chrono::seconds outage_exit_wait{30};
 
 enum class ExitProgress { rejected, unrecorded, unreleased, complete };
 
-ExitProgress record_exit_in(const std::string& table, const Incarnation& ended, Registry& registry,
-                            int wait_status) {
+ExitProgress record_exit_in(const IncarnationTable& listed, const Incarnation& ended,
+                            Registry& registry, int wait_status,
+                            std::optional<Clock::Time> shutdown_until) {
+  const std::string& table = listed.name;
   ExitProgress progress = ExitProgress::unrecorded;
   try {
     // The worker may have claimed jobs before the wrapper could register.
     registry.enroll(table, ended);
+    if (shutdown_until && listed.has_revision_5)
+      registry.report_shutdown({&listed, 1}, *shutdown_until);
     registry.record_exit(table, ended, wait_status);
     progress = ExitProgress::unreleased;
     const std::vector<std::string> waiting = registry.release(table);
@@ -44,12 +48,13 @@ ExitProgress record_exit_in(const std::string& table, const Incarnation& ended, 
   return progress;
 }
 
-ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status) {
+ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status,
+                                    std::optional<Clock::Time> shutdown_until = {}) {
   try {
     ExitProgress least = ExitProgress::complete;
     for (const IncarnationTable& table : registry.tables()) {
       if (!table.trusted) continue;
-      least = std::min(least, record_exit_in(table.name, ended, registry, wait_status));
+      least = std::min(least, record_exit_in(table, ended, registry, wait_status, shutdown_until));
     }
     return least;
   } catch (const StoreError& error) {
@@ -119,7 +124,8 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     const bool retry = end.acquire();
     for (Milliseconds delay(10);; delay = std::min(delay * 2, Milliseconds(250))) {
       progress = handed_over ? give_up_leases(registry)
-                             : record_exit_everywhere(launch.self, registry, end.wait_status);
+                             : record_exit_everywhere(launch.self, registry, end.wait_status,
+                                                      end.shutdown_until);
       if (progress == ExitProgress::complete || progress == ExitProgress::rejected) break;
       if (progress == ExitProgress::unrecorded && !retry) break;
       std::this_thread::sleep_for(delay);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "cli/run/launch.hpp"
 #include "cli/run/registry.hpp"
@@ -16,7 +17,8 @@ struct WorkerEnd {
   std::function<bool()> acquire;
   // Whether a stop signal has arrived since the last call.
   std::function<bool()> take_stop_signal;
-  bool needs_restart = false;  // it was stopped because of a job
+  bool needs_restart = false;                      // it was stopped because of a job
+  std::optional<Clock::Time> shutdown_until = {};  // see Registry::report_shutdown
 };
 
 // The last step of a wrapper. Records the exit, releases the incarnation, and exits with the

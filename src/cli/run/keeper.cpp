@@ -66,15 +66,17 @@ class Keeper {
   [[noreturn]] void run() {
     while (tree_.reap()) wait(step());
     lease_.set_watchdog(false);
+    await_own_stop_signal();
     unit_.notifications().relay_in_keeper(tree_.command());
     const auto acquire = [this] {
       renewal_.request_stop();
       renewal_.join();
       return renewer_.registered();
     };
-    record_and_exit(launch_, registry_, state_, unit_,
-                    {tree_.status().value_or(SIGKILL), acquire,
-                     [this] { return take_stop_signal(); }, shutdown_.is_for_job()});
+    record_and_exit(
+        launch_, registry_, state_, unit_,
+        {tree_.status().value_or(SIGKILL), acquire, [this] { return take_stop_signal(); },
+         shutdown_.is_for_job(), renewer_.shutdown_until()});
   }
 
  private:
@@ -219,8 +221,22 @@ class Keeper {
   void note_signal(int signal) {
     if (!Shutdown::is_stop_signal(signal)) return;
     shutdown_.request(signal);
+    renewer_.note_shutdown();
     if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
     finish_resuming();
+  }
+
+  // If every process is signalled, the worker can be reaped before the wrapper's copy is read.
+  void await_own_stop_signal() {
+    if (shutdown_.requested()) return;
+    const int status = tree_.status().value_or(0);
+    const bool is_likely = WIFSIGNALED(status) && Shutdown::is_stop_signal(WTERMSIG(status));
+    const Clock::Time latest = BootClock::now() + Milliseconds(is_likely ? 50 : 0);
+    wait(latest);
+    while (!shutdown_.requested() && BootClock::now() < latest) {
+      lease_.state();  // or its change would end each wait
+      wait(latest);
+    }
   }
 
   // A frozen worker gets the signal when it resumes.

@@ -50,7 +50,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || '_tag_in')::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner),
        EXISTS (SELECT FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_entry')::name
+                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_shutdown')::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
@@ -245,7 +245,7 @@ std::vector<Lease::Stop> Registry::take_stops(TableGroup tables, bool stopping) 
 
 Turn Registry::witness(TableGroup tables) {
   const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
-    if (!table.tests_entry) return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
+    if (!table.has_revision_5) return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
     return fmt::format(
         "wait_ms::text, needs_entry::text, session FROM {}_turn($1::text, true)"
         " LEFT JOIN pg_catalog.unnest(terminated) AS session ON true",
@@ -272,6 +272,14 @@ void Registry::report_entry(TableGroup tables, Entry entry) {
   const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
     return fmt::format("{}_entry($1::text, {})::text, NULL, NULL", prefix,
                        entry == Entry::admitted ? "NULL" : failure);
+  };
+  call_each(tables, branch, false);
+}
+
+void Registry::report_shutdown(TableGroup tables, Clock::Time until) {
+  const auto left = std::chrono::floor<Milliseconds>(until - BootClock::now());
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_shutdown($1::text, '{} ms')::text, NULL, NULL", prefix, left.count());
   };
   call_each(tables, branch, false);
 }

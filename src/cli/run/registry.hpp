@@ -18,13 +18,13 @@
 namespace ql3::cli::wrapper {
 
 struct IncarnationTable {
-  std::string name;          // qualified and quoted for SQL
-  bool trusted = false;      // its owner's functions may run with the worker's privileges
-  bool has_stops = false;    // false for a preset of release 1.1.0
-  bool can_presume = false;  // false for one of 1.2.0 too, and for a custom source
-  bool is_crowded = false;   // it has far more rows than wrappers leave between two prunings
-  bool reads_names = false;  // its source finds QL3_WORKER in the job's row, and needs no tag
-  bool tests_entry = false;  // false for a preset of release 1.3.0, which takes no test connections
+  std::string name;             // qualified and quoted for SQL
+  bool trusted = false;         // its owner's functions may run with the worker's privileges
+  bool has_stops = false;       // false for a preset of release 1.1.0
+  bool can_presume = false;     // false for one of 1.2.0 too, and for a custom source
+  bool is_crowded = false;      // it has far more rows than wrappers leave between two prunings
+  bool reads_names = false;     // its source finds QL3_WORKER in the job's row, and needs no tag
+  bool has_revision_5 = false;  // it takes test connections and shutdowns
 };
 
 // Tables that are served in one transaction.
@@ -116,6 +116,8 @@ class Registry {
   // Checks on the late wrappers.
   Turn witness(TableGroup tables);
   void report_entry(TableGroup tables, Entry entry);
+  // An end of the worker up to `until` is a shutdown.
+  void report_shutdown(TableGroup tables, Clock::Time until);
   // Returns whether one of the sources can use the ends of sessions.
   bool report_children(TableGroup tables, const ChildReport& report);
   std::vector<OwnSession> own_sessions();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -44,7 +43,8 @@ void Renewer::run(const std::stop_token& stop) {
       const bool kept_session = tag_check_.keeps_session();
       const int breaks = registry_.breaks();
       const bool had_tag = tag_check_.has_arrived();
-      duties_.run(is_pooled_);
+      report_shutdown();
+      if (registry_.breaks() == breaks) duties_.run(is_pooled_);
       if (will_freeze_ && !had_tag && tag_check_.has_arrived()) {
         log::info(
             "the worker runs under the lease, so it is frozen after {} without the database; "
@@ -59,17 +59,46 @@ void Renewer::run(const std::stop_token& stop) {
 }
 
 void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
-  std::condition_variable_any wake;
-  std::unique_lock lock(wait_mutex_);
   const int breaks = registry_.breaks();
   for (;;) {
     const Clock::Time until = std::min(next, pool_watch_.next_scan().value_or(next));
-    wake.wait_for(lock, stop, until - BootClock::now(), [] { return false; });
-    if (stop.stop_requested() || until == next) return;
+    std::unique_lock lock(mutex_);
+    wake_.wait_for(lock, stop, until - BootClock::now(), [this] { return has_new_signal_; });
+    if (std::exchange(has_new_signal_, false) || stop.stop_requested() || until == next) return;
+    lock.unlock();
     pool_watch_.scan();
     const bool is_connected = !failure_ && registry_.breaks() == breaks;
     if (is_connected && pool_watch_.is_urgent()) pool_watch_.report(false);
   }
+}
+
+void Renewer::note_shutdown() {
+  const std::lock_guard lock(mutex_);
+  shutdown_until_ = BootClock::now() + launch_.shutdown_limit();
+  has_new_signal_ = true;
+  wake_.notify_all();
+}
+
+std::optional<Clock::Time> Renewer::shutdown_until() {
+  const std::lock_guard lock(mutex_);
+  return shutdown_until_;
+}
+
+void Renewer::report_shutdown() {
+  const std::optional<Clock::Time> until = shutdown_until();
+  if (!until) return;
+  in_groups(
+      tables_,
+      [&](const Registration& each) {
+        return each.table.has_revision_5 && each.shutdown_until != until;
+      },
+      [&](TableGroup group) {
+        registry_.report_shutdown(group, *until);
+        for (const IncarnationTable& table : group) tables_.at(table.name).shutdown_until = until;
+      },
+      [this](const std::string& table, const StoreError& error) {
+        warnings_.warn(fmt::format("cannot record the stop signal in {}: {}", table, error.what()));
+      });
 }
 
 Clock::Time Renewer::next_round(Clock::Time began) const {

@@ -2,6 +2,7 @@
 // it never runs on the thread that freezes the worker.
 #pragma once
 
+#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <stop_token>
@@ -25,12 +26,17 @@ class Renewer {
   void run(const std::stop_token& stop);
   bool registered() const { return !tables_.empty(); }
 
+  // A stop signal has arrived, which the database must learn at once. These two are for any thread.
+  void note_shutdown();
+  std::optional<Clock::Time> shutdown_until();
+
  private:
   void wait_for_round(Clock::Time next, const std::stop_token& stop);
   Clock::Time next_round(Clock::Time began) const;
   Clock::Length retry_pause();
   void check_ability_to_freeze();
   void renew_all();
+  void report_shutdown();
   void report_failure(const StoreError& error, Clock::Time began);
   void list_tables();
   void forget_dropped(const std::vector<IncarnationTable>& existing);
@@ -44,7 +50,10 @@ class Renewer {
   const Launch& launch_;
   Registry& registry_;
   Lease& lease_;
-  std::mutex wait_mutex_;  // only because an interruptible wait needs one
+  std::mutex mutex_;  // guards the next two
+  std::optional<Clock::Time> shutdown_until_;
+  bool has_new_signal_ = false;
+  std::condition_variable_any wake_;
   Registrations tables_;
   Clock::Time list_at_ = {};  // when to read the catalog again at the latest
   int listed_breaks_ = 0;     // a new connection may take another route

@@ -40,11 +40,14 @@ std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
   if (facts.evidence.find(R"("incarnation":"ql3:)") != std::string::npos) {
     const auto evidence = nlohmann::json::parse(facts.evidence, nullptr, false);
     const std::string worker = "its worker " + wrapped_worker_name(facts);
+    const char* const shutdown = evidence.contains("shutdown") ? " was shut down, and" : "";
     if (evidence.contains("signal")) {
-      return fmt::format("{} was killed by signal {}", worker, evidence["signal"].dump());
+      return fmt::format("{}{} was killed by signal {}", worker, shutdown,
+                         evidence["signal"].dump());
     }
     if (evidence.contains("exit_status")) {
-      return fmt::format("{} exited with status {}", worker, evidence["exit_status"].dump());
+      return fmt::format("{}{} exited with status {}", worker, shutdown,
+                         evidence["exit_status"].dump());
     }
     if (!presumption_rule(report.note).empty()) {
       return worker + report.note.substr(report.note.find(" is presumed dead"));

@@ -54,10 +54,11 @@ class SourceSetup {
     if (queue.table.name.empty() && queue.table != presets::TableRequest()) {
       throw std::invalid_argument("--running, --requeue and related options need --table");
     }
-    if (!request_.view.empty() && (!queue.table.name.empty() || queue.max_deaths ||
-                                   queue.max_runtime || queue.has_fence.has_value())) {
+    if (!request_.view.empty() &&
+        (!queue.table.name.empty() || queue.max_deaths || queue.max_runtime ||
+         queue.has_fence.has_value() || queue.spare_deploys.has_value())) {
       throw std::invalid_argument(
-          "--view excludes --table, --max-deaths, --max-runtime and --no-fence");
+          "--view excludes --table, --max-deaths, --max-runtime, --no-fence and --spare-deploys");
     }
     if (!queue.table.name.empty() && request_.kinds.size() > 1) {
       throw std::invalid_argument("--table takes at most one --kind");

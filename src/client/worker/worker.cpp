@@ -49,6 +49,7 @@ Silence silence_column(const nlohmann::json& row) {
   if (const auto seconds = natural_column(*found, "closed_for")) {
     silence.closed_for = std::chrono::seconds(*seconds);
   }
+  silence.was_shut_down = flag("shutdown");
   silence.is_refused = flag("refused");
   for (const auto& pid : found->value("sessions", nlohmann::json::array())) {
     if (pid.is_number_unsigned()) silence.sessions.push_back(pid.get<int>());

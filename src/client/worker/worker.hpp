@@ -30,6 +30,10 @@ struct Silence {
   bool is_refused = false;             // the witnesses cannot open a test connection
   std::vector<int> sessions;           // the worker's open sessions, which a requeue terminates
 
+  // Whatever its state: the wrapper got SIGTERM or SIGINT shortly before its last renewal, or
+  // since.
+  bool was_shut_down = false;
+
   bool ends_by_itself() const { return awaits == Awaits::release || has_witness; }
 
   bool operator==(const Silence&) const = default;

@@ -5,6 +5,8 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                  date_part('epoch', now() - renewed_at) AS silent_for,
                  ended_at IS NULL AND renewed_at + greatest(lease, '15 s') >= now()
                    AND to_jsonb(i) ->> 'presumed_at' IS NULL AS is_live,
+                 ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz
+                   > greatest(renewed_at + '6 s', now() - interval '1 min') AS is_outlived,
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
                  date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after
             FROM (@incarnations@) AS i

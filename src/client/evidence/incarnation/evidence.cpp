@@ -117,6 +117,16 @@ std::string outlook_of_silence(const Silence& silence) {
 
 }  // namespace
 
+void note_shutdown(ProbeAnswer& answer) {
+  if (answer.verdict != Verdict::not_running) return;
+  auto evidence = nlohmann::json::parse(answer.evidence, nullptr, false);
+  if (!evidence.is_object()) evidence = nlohmann::json::object();
+  answer.reason += "; it was shut down by SIGTERM or SIGINT";
+  evidence["shutdown"] = true;
+  evidence["summary"] = answer.reason;
+  answer.evidence = evidence.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 std::string_view presumption_rule(std::string_view note) {
   const std::size_t phrase = note.find(presumed_dead_phrase);
   if (phrase == std::string_view::npos || note.find("worker ql3:") > phrase) return {};

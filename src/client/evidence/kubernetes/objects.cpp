@@ -156,6 +156,10 @@ Pod parse_pod(const json& object, const std::string& name_space) {
   pod.orphaned =
       text_at(condition_of(object, "DisruptionTarget"), {"reason"}) == "DeletionByPodGC" ||
       text_at(status, {"reason"}) == "NodeLost";
+  // The kubelet's message begins "The node was low on resource: memory."
+  pod.evicted_for_memory =
+      text_at(status, {"reason"}) == "Evicted" &&
+      text_at(status, {"message"}).find("resource: memory") != std::string::npos;
 
   add_containers(field_at(spec, {"containers"}), field_at(status, {"containerStatuses"}),
                  text_at(spec, {"restartPolicy"}), false, pod);

@@ -180,6 +180,9 @@ class PodCase {
                              "taint it with node.kubernetes.io/out-of-service",
                              pod.node)};
     }
+    if (finding.is != Is::unrelated && (pod.evicted_for_memory || finding.is_oom_kill)) {
+      ruling_.lacked_memory = true;
+    }
     // Changes arrive in order, so every pod that is older than this exit has arrived as well.
     if (finding.is == Is::ended) complete_.insert(space.name);
     add(std::move(finding), seen);

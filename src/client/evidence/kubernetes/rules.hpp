@@ -50,6 +50,7 @@ struct NamespaceFacts {
 struct PodRuling {
   Sign sign = Sign::none;
   ProbeAnswer answer;
+  bool lacked_memory = false;  // see Evidence
   // New or changed sightings, which the caller must record.
   std::vector<PodSighting> record;
   // The nodes that the answer depends on, each with the time after which it must have been read.

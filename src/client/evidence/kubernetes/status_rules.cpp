@@ -20,7 +20,7 @@ Finding container_exit(const Container& container) {
   return {Is::ended,
           fmt::format("has ended: container {} exited{}", container.name,
                       reason.empty() ? "" : fmt::format(" ({})", reason)),
-          true};
+          true, reason == "OOMKilled"};
 }
 
 Finding judge_running_container(const Container& container, const JobTiming& job) {

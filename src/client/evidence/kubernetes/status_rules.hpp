@@ -21,6 +21,7 @@ struct Finding {
   std::string text;
   // The kubelet reported this end, as opposed to its being inferred.
   bool observed = false;
+  bool is_oom_kill = false;
 };
 
 // When a worker was alive, and how far a pod's timestamps can be trusted in comparison.

@@ -15,7 +15,9 @@ constexpr std::chrono::seconds last_renewal_margin{15};
 
 std::optional<Worker> wrapper_as_pod(const Worker& worker) {
   const std::string& state = worker.incarnation_state;
-  const bool is_open = worker.is_wrapper_running() || state == "lapsed" || state == "presumed";
+  // After an exit, only the pod can tell an eviction for memory from a deploy.
+  const bool is_open = worker.is_wrapper_running() || state == "lapsed" || state == "presumed" ||
+                       worker.silence.was_shut_down;
   // A host name is text of the wrapper's choice, and must not pass for a label.
   if (!is_open || worker.wrapper_host.empty() ||
       worker.wrapper_host.find('=') != std::string::npos || worker.wrapper_host == worker.pod ||
@@ -36,9 +38,12 @@ std::optional<Worker> wrapper_as_pod(const Worker& worker) {
 }
 
 void add_wrapper_pod(const Worker& worker, Evidence of_wrapper, Evidence& own) {
-  // Wrapping never removes evidence. While the wrapper renews, no pod's end can be its own, and the
-  // search has only served to record a sighting.
-  if (own.sign != Sign::none || worker.is_wrapper_running()) return;
+  own.lacked_memory = of_wrapper.lacked_memory = own.lacked_memory || of_wrapper.lacked_memory;
+  // While the wrapper renews, no pod's end can be its own, and the search has only served to record
+  // a sighting. A recorded end needs no further evidence.
+  if (worker.incarnation_state != "lapsed" && worker.incarnation_state != "presumed") return;
+  // Wrapping never removes evidence.
+  if (own.sign != Sign::none) return;
   // With --table, a dispatcher may have handed the job on, or a second worker may have taken it.
   if (of_wrapper.answer.verdict == Verdict::not_running && !worker.silence.is_sole) return;
   if (of_wrapper.sign != Sign::none || worker.pod.empty()) own = std::move(of_wrapper);

@@ -1,0 +1,24 @@
+-- A worker that dies soon after a SIGTERM or SIGINT to its wrapper was shut down, as in a deploy.
+-- The source reports that, the supervisor puts it into its evidence, and deaths.sql counts it.
+ALTER TABLE @home@.@prefix@_incarnations
+  -- If the wrapper renews after this time, the worker has survived the signal.
+  ADD COLUMN IF NOT EXISTS shutdown_until timestamptz;
+
+-- The wrapper calls this when the signal arrives, because it may soon be killed with its container.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_shutdown(tag text, time_left interval)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE @home@.@prefix@_incarnations SET shutdown_until = clock_timestamp() + time_left
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
+-- The incarnations whose end is a shutdown. SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV are crashes
+-- whenever they come.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_shut_down() RETURNS SETOF text
+LANGUAGE plpgsql STABLE ROWS 10 SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT id FROM @home@.@prefix@_incarnations
+                WHERE renewed_at <= shutdown_until
+                  AND (wait_status & 127 IN (4, 6, 7, 8, 11)) IS NOT TRUE;
+END $$;

@@ -1,0 +1,140 @@
+"""A shutdown, as in a deploy, is not a crash."""
+
+import signal
+
+from scenarios.hosts import Cluster
+from suite import needs_failed_state, only, scenario, send, until
+
+
+def signalled(site, name, job="long", **keywords):
+    """A worker whose wrapper has recorded SIGTERM. The worker itself is stopped, so that it does not react."""
+    worker = site.hold(name, job, **keywords)
+    site.await_renewal(worker)
+    send(worker.tree()[2:], signal.SIGSTOP)
+    worker.terminate()
+    until(lambda: site.incarnation(worker, "shutdown_until IS NOT NULL"), "the record of the signal")
+    return worker
+
+
+def deploy(site, name):
+    signalled(site, name).kill()
+    site.await_state("long", "waiting", "failed")
+
+
+def counts(site, job="long"):
+    return site.db.rows(f"SELECT deaths, shutdowns FROM {site.own('deaths')} WHERE split_part(job_id, '/', 1) = %s", site.ids[job])[0]
+
+
+def gives_attempts_back(source, _):
+    return None if source.last_attempt and not source.is_table else "ql3 can neither read the attempt limit nor give an attempt back"
+
+
+@scenario(ci=["procrastinate", "tasks"])
+def deploys_are_no_crash_loop(site):
+    site.supervise(attach=("--max-deaths", "2"))
+    site.add("long")
+    if site.kind == "pg_boss":
+        site.sql("UPDATE pgboss.job SET retry_limit = 20")
+    for name in "abc":
+        deploy(site, name)
+    site.same([site.state("long"), counts(site), site.starts("long")], ["waiting", (0, 3), list("abc")], "three deploys are no deaths")
+    site.ok(site.supervisor.expect("was shut down") and "retry delay" not in site.supervisor.output(), "the log says so, and nothing is delayed")
+    site.has(site.ql3("explain", site.kind, site.ids["long"]), "was shut down", "so does ql3 explain")
+    site.ok("crash loop" not in site.ql3("status"), "there is no crash loop")
+
+
+@scenario(ci=["river"])
+def container_is_killed_after_the_signal(site):
+    site.supervise()
+    options = ("--presume-dead", "12s")
+    victim = signalled(site, "victim", options=options, host="web-1")
+    site.hold("witness", "kept", options=options)
+    victim.vanish()
+    site.await_state("long", "waiting")
+    site.same(counts(site), (0, 1), "the signal's record survives the wrapper")
+
+
+@scenario(ci=["graphile_worker"])
+def crash_after_a_signal(site):
+    site.supervise()
+    survivor = signalled(site, "survivor", "late")
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET shutdown_until = shutdown_until - interval '125 s'")
+    until(lambda: site.incarnation(survivor, "renewed_at > shutdown_until"), "a later renewal")
+    faulty = signalled(site, "faulty", "fault")
+    site.same(site.listed("late", "incarnation_silence"), (None,), "a signal that the worker has survived excuses nothing")
+    site.same(site.listed("fault", "incarnation_silence"), ({"shutdown": True},), "a recent one does")
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET wait_status = 11 WHERE pid = %s", faulty.pid)
+    site.same(site.listed("fault", "incarnation_silence"), (None,), "unless the worker ends with a segmentation fault")
+
+
+@scenario(needs_failed_state, ci=["tasks"])
+def endless_shutdowns_are_deaths(site):
+    site.supervise(attach=("--max-deaths", "1"))
+    deploy(site, "first")
+    site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 19")
+    deploy(site, "twentieth")
+    site.same([site.state("long"), counts(site)], ["waiting", (0, 20)], "20 shutdowns are excused")
+    deploy(site, "next")
+    site.same([site.state("long"), counts(site)], ["failed", (1, 20)], "the next is a death")
+
+
+@scenario(only("supervise", because="the test writes to the history, which ql3 watch keeps privately"), ci=["river"])
+def endless_shutdowns_are_reported(site):
+    site.supervise()
+    deploy(site, "first")
+    site.admin.rows("""INSERT INTO ql3.judgements OVERRIDING USER VALUE
+                       SELECT (jsonb_populate_record(j, jsonb_build_object('run_id', 'earlier ' || n))).*
+                         FROM ql3.judgements AS j, generate_series(1, 21) AS n WHERE result = 'concluded'""")
+    site.has(site.ql3("status"), "outlasts the grace period", "status names the likely cause")
+    site.same(len(site.json("status")["crash_loops"]), 1, "and lists the job")
+    site.hold("last", "long")
+    site.finish("long")
+    site.same(site.json("status")["crash_loops"], [], "until it has finished")
+
+
+@scenario(gives_attempts_back, ci=["pg_boss"])
+def spare_deploys(site):
+    site.supervise(attach=("--spare-deploys",))
+    deploy(site, "first")
+    site.hold("crash", "long").kill()
+    site.await_state("long", "waiting")
+    site.last_attempt("long")
+    for name in ("last", "again"):
+        deploy(site, name)
+        site.same(site.state("long"), "waiting", "a deploy does not use up the last attempt")
+    site.attach("--no-spare-deploys")
+    deploy(site, "unspared")
+    site.same([site.state("long"), site.db.value(f"SELECT was_sparable FROM {site.own('deaths')}")], ["failed", True], "without the option, it does")
+    site.has(site.ql3("doctor", codes=(0, 1)), "--spare-deploys", "and doctor suggests it")
+
+
+@scenario(gives_attempts_back, ci=["river"])
+def single_attempt_is_never_repeated(site):
+    site.supervise(attach=("--spare-deploys",))
+    site.add("long")
+    site.last_attempt("long")
+    deploy(site, "only")
+    site.same(site.state("long"), "failed", "the job fails")
+
+
+@scenario(only("tasks", because="the other sources do not differ in this"))
+def table_cannot_be_spared(site):
+    site.supervise()
+    site.has(site.attach("--spare-deploys"), "cannot give its jobs an attempt back", "attach says so")
+
+
+@scenario(ci=["procrastinate"])
+def eviction_for_memory(site):
+    cluster = Cluster(site, "memory", "disk")
+    for name, resource, wanted in (("memory", "memory", (1, 0)), ("disk", "ephemeral-storage", (0, 1))):
+        worker = signalled(site, name, name, options=("--no-freeze", "--lease", "3s"), host=name)
+        until(lambda worker=worker: site.incarnation(worker, "renewed_at > started_at + interval '2 s'"), "the job to be older than a stamp")
+        site.ql3("pause", site.kind, "--reason", "until the pod has ended")
+        worker.kill()
+        cluster.end(name, reason="Evicted", message=f"The node was low on resource: {resource}. ")
+        site.ql3("resume", site.kind, "--reason", "it has")
+        site.await_state(name, "waiting")
+        site.same(counts(site, name), wanted, f"an eviction for {resource} is a {'death' if wanted[0] else 'shutdown'}")
+        successor = site.hold(f"after-{name}", name)
+        site.finish(name)
+        successor.kill()
