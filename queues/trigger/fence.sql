@@ -90,8 +90,11 @@ DECLARE
   is_certain constant boolean := @home@.@prefix@_sees_fences(unfenced);
   me text;
 BEGIN
-  -- If there is no fence at all, the result holds for every client of a pooled session.
-  IF EXISTS (SELECT FROM @home@.@prefix@_fences) THEN
+  -- If there is no fence at all, the result holds for every client of a pooled session. Under
+  -- SERIALIZABLE a read takes a predicate lock, so it is left out until the first fence.
+  IF @is_serializable@ AND pg_sequence_last_value('@home@.@prefix@_fence_epoch') IS NULL THEN
+    NULL;
+  ELSIF EXISTS (SELECT FROM @home@.@prefix@_fences) THEN
     PERFORM @home@.@prefix@_restore_tag();
     me := @home@.@prefix@_incarnation();
     IF EXISTS (SELECT FROM @home@.@prefix@_fences AS f WHERE incarnation = me AND @fence_stands@) THEN

@@ -68,9 +68,11 @@ std::vector<std::string> read_fenced_workers(QueueReader& reader, const presets:
                                              const std::string& id) {
   const char* const query = R"(
       SELECT format('%s on %s', left(i.id, 20), i.host) AS worker
-        FROM @home@.@prefix@_fences AS f JOIN @home@.@prefix@_incarnations AS i ON i.id = f.incarnation
+        FROM @home@.@prefix@_fences AS f
+        JOIN @home@.@prefix@_incarnations AS i ON i.id = f.incarnation
        WHERE f.job_key LIKE @job@
-         AND i.released_at IS NULL AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days'))";
+         AND i.released_at IS NULL
+         AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days'))";
   std::vector<std::string> workers;
   if (!reader.has_table(queue, "fences")) return workers;
   for (const nlohmann::json& row : reader.rows(queue, query, key_values(queue, id))) {

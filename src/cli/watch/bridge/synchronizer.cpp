@@ -24,8 +24,8 @@ constexpr Clock::Length pull_pause_max = std::chrono::seconds(8);
 constexpr int pull_pause_factor = 20;
 // A mirror is unreadable 30 seconds after a pull.
 constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
-// While the survey rests, only the counts and the oldest jobs can change, and commands ask for their
-// own pull. The sum of these two must be well below the life of a mirror.
+// While the survey rests, only the counts and the oldest jobs can change, and commands ask for
+// their own pull. The sum of these two must be well below the life of a mirror.
 constexpr Clock::Length resting_period = std::chrono::seconds(5);
 constexpr Clock::Length resting_pull_pause = std::chrono::seconds(15);
 
