@@ -124,13 +124,14 @@ TEST_F(SurveyorTest, KindsTakeTurnsAndDeadWorkersComeFirst) {
   start({"a", "b"});
   survey_after(0s);
   survey_after(options.recheck);
-  store.jobs["a"] = {{"doubt", "unclear"}, {"a1", "gone"}, {"a2", "gone"}};
+  store.jobs["a"] = {{"doubt", "unclear"}, {"a1", "gone"}, {"a2", "gone"}, {"a3", "gone"}};
   store.jobs["b"] = {{"b1", "gone"}};
   survey_after(1s);
+  EXPECT_EQ(claim(2).ids, (Names{"a1", "a2"}));
   const NamedJobs named = claim(16);
-  EXPECT_EQ(named.ids, (Names{"a1", "b1", "a2", "doubt"}));
-  EXPECT_EQ(named.kinds, (Names{"a", "b", "a", "a"}));
-  EXPECT_EQ(named.urgent, 3U);
+  EXPECT_EQ(named.ids, (Names{"b1", "a3", "doubt"}));
+  EXPECT_EQ(named.kinds, (Names{"b", "a", "a"}));
+  EXPECT_EQ(named.urgent, 2U);
 }
 
 TEST_F(SurveyorTest, KindsWithCustomProbesKeepHalfOfABatch) {

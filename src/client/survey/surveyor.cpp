@@ -146,12 +146,17 @@ void Surveyor::survey(std::stop_token stop) {
     }
     woken_ = waited_ = truncated_ = false;
   }
-  const std::map<std::string, std::string> pulses = read_pulses();
+  std::optional<std::map<std::string, std::string>> pulses;
   for (Watched& kind : kinds_) {
     if (stop.stop_requested()) return;
     if (kind.suspended) continue;
     try {
-      if (!still_stands(kind, pulses) && !rest(kind)) survey_kind(kind, stop);
+      // Before any source is read, so that no death falls between the two.
+      if (options_.continuous && !pulses) {
+        store_.listen_for_exits();
+        pulses = store_.read_pulses();
+      }
+      if (!(pulses && still_stands(kind, *pulses)) && !rest(kind)) survey_kind(kind, stop);
       truncated_ |= kind.survey.is_interrupted();
     } catch (const std::exception& error) {
       // The claim that follows reports an outage, and waits for its end.
@@ -162,13 +167,6 @@ void Surveyor::survey(std::stop_token stop) {
   }
   surveyed_ = clock_.now();
   survey_length_ = surveyed_ - started;
-}
-
-// Before any source is read, so that no death falls between the two.
-std::map<std::string, std::string> Surveyor::read_pulses() {
-  if (!options_.continuous) return {};
-  store_.listen_for_exits();
-  return store_.read_pulses();
 }
 
 // Whether the last survey is still right about the kind's workers.

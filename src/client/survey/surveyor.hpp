@@ -83,7 +83,6 @@ class Surveyor final : public ClaimStore {
   struct Watched;
   class ConfirmingProbe;
 
-  std::map<std::string, std::string> read_pulses();
   bool still_stands(Watched& kind, const std::map<std::string, std::string>& pulses);
   bool rest(Watched& kind);
   void survey_kind(Watched& kind, std::stop_token stop);
