@@ -163,7 +163,6 @@ SELECT j.id::bigint,
     PERFORM @schema@.procrastinate_finish_job_v1(
       job.id, 'failed'::@schema@.procrastinate_job_status, false);
   END IF;
-  SET LOCAL search_path = pg_catalog, pg_temp;
 
   must_fail := must_fail OR job.abort_requested IS TRUE;
   -- A task's retry strategy counts attempts. The record must not match the next attempt.
@@ -171,6 +170,7 @@ SELECT j.id::bigint,
     UPDATE @table@ SET attempts = job.attempts WHERE id = job.id;
     DELETE FROM @home@.@records@ WHERE job_id = job.id;
   END IF;
+  SET LOCAL search_path = pg_catalog, pg_temp;
   fate := CASE WHEN must_fail THEN 'failed'
                WHEN death.deaths > 1 THEN 'delayed'
                ELSE 'requeued' END;
