@@ -57,6 +57,11 @@ BEGIN
 
   -- 6. Report the outcome to "ql3 requeue" and to the supervisor's log. Each notice costs a system
   -- call on both sides, so one notice covers all the requeued jobs of a batch.
+  IF fate IN ('failed', 'cancelled') THEN
+    -- "ql3 explain" reads this. The queue's own rules can end a job that its deaths would not.
+    INSERT INTO @home@.@prefix@_deaths VALUES (job_key, 0, true, now())
+        ON CONFLICT (job_id) DO UPDATE SET failed = true;
+  END IF;
   IF fate IN ('failed', 'cancelled')
      OR current_setting('@cache@_stops', true) IS DISTINCT FROM 'none' THEN
     PERFORM @home@.@prefix@_note_outcome(judged_id, judged_run, judged_lost_at,
