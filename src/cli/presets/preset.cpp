@@ -4,6 +4,8 @@
 #include <cctype>
 #include <filesystem>
 #include <iterator>
+#include <map>
+#include <mutex>
 #include <set>
 #include <sstream>
 #include <stdexcept>
@@ -28,7 +30,7 @@ bool has_file(const std::string& path) {
 }
 
 // The file with the lines of each file that it includes.
-std::string read_template(const std::string& path, Form form) {
+std::string read_with_includes(const std::string& path, Form form) {
   std::istringstream file(read_preset_file(path));
   std::string text;
   for (std::string line; std::getline(file, line);) {
@@ -43,6 +45,18 @@ std::string read_template(const std::string& path, Form form) {
     }
   }
   return text;
+}
+
+// Detection loads every preset, and they share most of their files.
+std::string read_template(const std::string& path, Form form) {
+  static std::recursive_mutex mutex;
+  static std::map<std::pair<std::string, Form>, std::string> known;
+  const std::lock_guard lock(mutex);
+  auto found = known.find({path, form});
+  if (found == known.end()) {
+    found = known.emplace(std::pair(path, form), read_with_includes(path, form)).first;
+  }
+  return found->second;
 }
 
 // Adds FOLDER/NAME.sql, and what the form's folder has under that name.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <sstream>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
@@ -49,7 +49,9 @@ std::string read_preset_file(const std::string& name) {
   const std::filesystem::path path = installed_presets() / name;
   std::ifstream file(path);
   if (!file) throw std::invalid_argument("cannot read " + path.string());
-  return {std::istreambuf_iterator<char>(file), {}};
+  std::ostringstream text;
+  text << file.rdbuf();
+  return text.str();
 }
 
 std::vector<std::string> preset_files() {

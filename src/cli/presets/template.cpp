@@ -12,6 +12,7 @@ namespace ql3::cli::presets {
 namespace {
 
 std::optional<std::string> directive_value(const std::string& line, std::string_view key) {
+  if (!line.starts_with("-- ") || line.compare(3, key.size(), key) != 0) return std::nullopt;
   const std::string mark = fmt::format("-- {}: ", key);
   if (!line.starts_with(mark)) return std::nullopt;
   return line.substr(mark.size());
