@@ -305,13 +305,11 @@ class Examination {
     for (const nlohmann::json& row : reader.rows(queue, unmatched_changes_query)) {
       const std::int64_t changes = inspect::number_of(row, "changes").value_or(0);
       if (changes < unmatched_changes_min) continue;
-      add({Severity::fail,
-           "running_never_matched",
-           queue.settings.kind,
-           {},
-           fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
-                       changes, queue.settings.table->options.running),
-           fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue))});
+      add_advisory(
+          Severity::fail, "running_never_matched", queue.settings.kind,
+          fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
+                      changes, queue.settings.table->options.running),
+          fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue)));
     }
   }
 

@@ -55,8 +55,9 @@ def waiting(site, limit="1h"):
     return jobs["waiting"], jobs["oldest_wait_seconds"] // 3600, site.processes[-1].returncode == 1
 
 
-@scenario(ci="all")
+@scenario(ci=["graphile_worker", "oban", "pg_boss", "procrastinate", "river", "solid_queue", "tasks"])
 def waiting_jobs(site):
+    site.outcome.excused.add("running_never_matched")  # the rows are changed, and no worker takes one
     site.add("a", "b")
     supervise(site)
     site.same(waiting(site), (2, 0, False), "new jobs are counted, and are no failure")
