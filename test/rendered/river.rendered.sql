@@ -1,0 +1,3031 @@
+-- The queue was not found. Assuming the table public.river_job.
+-- ql3 preset for River 0.5 and later, revision 5
+--
+-- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
+-- HOST:PID.
+-- In Kubernetes, River's default client ID is enough.
+--   host, _ := os.Hostname()
+--   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}
+-- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
+-- such process, and requeue a live job. Use that form for nothing else.
+-- Timeout: River still restarts a live job after RescueStuckJobsAfter (1 hour). Once every worker
+-- has --presume-dead, raise it and JobTimeout above your longest job.
+-- Limitation: SQL cannot call NextRetry or a custom retry policy. A job is requeued immediately
+-- after its first death, and with River's default backoff after that.
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
+SET LOCAL lock_timeout = '3s';
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = (parse_ident('public.river_job'))[1]::name AND relname = 'river_job'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+DO $$
+BEGIN
+  IF to_regclass('pg_dist_partition') IS NULL THEN
+    RETURN;
+  END IF;
+  -- A trigger on a worker node sees Citus's session. A table that has a foreign key to a reference
+  -- table stays on the coordinator, but Citus cannot join it with the trigger's records.
+  IF EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = 'public.river_job'::regclass) THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('ql3''s triggers do not work on %s, because Citus manages it', 'public.river_job'::regclass),
+      HINT = 'Put QL3_WORKER in the name of each worker, and add --no-trigger.';
+  END IF;
+END $$;
+DO $$
+DECLARE
+  missing constant text := (
+    -- The required columns that the queue's tables lack, or have with another type.
+    SELECT string_agg(replace(replace(wanted, ':', ' of type '), '|', ' or '), ', ')
+      FROM unnest('{river_job.id:integer, river_job.state, river_job.attempt:integer, river_job.max_attempts:integer, river_job.kind, river_job.errors:jsonb[], river_job.attempted_at:timestamptz, river_job.attempted_by:text[], river_job.metadata:jsonb, river_job.created_at, river_job.scheduled_at, river_job.finalized_at}'::text[]) AS wanted
+     WHERE NOT EXISTS (
+             SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+              WHERE a.attrelid = (
+                      SELECT oid FROM pg_class
+                       WHERE relname = split_part(wanted, '.', 1)::name AND relkind IN ('r', 'p')
+                         AND relnamespace = (SELECT oid FROM pg_namespace
+                                              WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+                AND a.attname = split_part(split_part(wanted, ':', 1), '.', 2)::name
+                AND coalesce(nullif(t.typbasetype, 0), t.oid) = ANY (
+                      CASE split_part(wanted, ':', 2)
+                        WHEN '' THEN ARRAY[t.typbasetype, t.oid]
+                        WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
+                        WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
+                        WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
+                        ELSE ARRAY(SELECT to_regtype(name)::oid
+                                     FROM unnest(string_to_array(split_part(wanted, ':', 2), '|')) AS name)
+                      END)
+             OFFSET 0)
+  );
+BEGIN
+  IF missing IS NOT NULL THEN
+    RAISE 'this is not a release that this preset knows (River 0.5 and later)'
+      USING DETAIL = format('Missing columns: %s.', missing);
+  END IF;
+END $$;
+-- A subscriber stops at the first change to a table that it lacks.
+DO $$
+DECLARE
+  publication name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
+BEGIN
+  IF publication IS NULL AND to_regclass('pg_publication_namespace') IS NOT NULL THEN
+    SELECT p.pubname INTO publication
+      FROM pg_publication AS p
+      JOIN pg_publication_namespace AS s ON s.pnpubid = p.oid
+      JOIN pg_namespace AS n ON n.oid = s.pnnspid
+     WHERE n.nspname = 'ql3_queue_river'::name;
+  END IF;
+  IF publication IS NOT NULL THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('publication %I would include ql3''s tables', publication),
+      DETAIL = 'A subscriber that lacks these tables stops replicating.',
+      HINT = 'Limit the publication to the application''s tables. Or run the same command on each '
+             'subscriber first, and then repeat it here with --allow-published.';
+  END IF;
+END $$;
+$preset$; END $run$;
+COMMIT;
+
+-- With access to the queue, its CREATE INDEX CONCURRENTLY appears here.
+
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
+
+-- This lock blocks no reads or writes. The wait is long enough to make autovacuum yield.
+SET LOCAL lock_timeout = '3s';
+LOCK TABLE public.river_job IN SHARE UPDATE EXCLUSIVE MODE;
+
+-- Writes are blocked for at most 800 ms. A first attach blocks them only to create the triggers.
+-- Repeat the transaction if it times out.
+SET LOCAL lock_timeout = '200ms';
+DO $$ BEGIN
+  PERFORM set_config('ql3_preset.locked_at', '', true);
+  IF EXISTS (SELECT FROM pg_trigger
+              WHERE tgrelid = 'public.river_job'::regclass AND starts_with(tgname, 'ql3_'))
+     OR EXISTS (SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
+                 WHERE relname = 'ql3_river_incarnations' AND nspname = ANY (ARRAY['ql3_queue_river'::name, (parse_ident('public.river_job'))[1]::name]))
+     OR 0 > 0 THEN
+    PERFORM set_config('statement_timeout', '800', true),
+            set_config('ql3_preset.locked_at', extract(epoch FROM clock_timestamp())::text, true);
+  END IF;
+END $$;
+-- Creates ql3's schema, and follows a change of the job table's owner. This needs the privileges
+-- of the caller, and runs no code of the owner.
+DO $$
+DECLARE
+  owner constant name := (SELECT pg_get_userbyid(relowner) FROM pg_class
+                           WHERE oid = 'public.river_job'::regclass);
+  home record;
+  object record;
+  statement text;
+BEGIN
+  IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name THEN
+    SELECT pg_get_userbyid(nspowner) AS owner INTO home
+      FROM pg_namespace WHERE nspname = 'ql3_queue_river'::name;
+    IF NOT FOUND THEN
+      EXECUTE format('CREATE SCHEMA %I AUTHORIZATION %I', 'ql3_queue_river'::name, owner);
+      -- Undo default privileges.
+      FOR statement IN
+        SELECT DISTINCT format('REVOKE ALL ON SCHEMA %I FROM %s', nspname,
+                               coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+          FROM pg_namespace, aclexplode(nspacl)
+         WHERE nspname = 'ql3_queue_river'::name AND grantee <> nspowner
+      LOOP
+        EXECUTE statement;
+      END LOOP;
+    ELSIF home.owner NOT IN (owner, ''::name) THEN
+      RAISE 'schema % belongs to another role', 'ql3_queue_river'::name
+        USING HINT = format('Drop it, or change its owner to %I.', owner);
+    END IF;
+  END IF;
+
+  BEGIN
+    IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name AND NOT EXISTS (
+         SELECT FROM pg_namespace
+          WHERE nspname = 'ql3_queue_river'::name AND pg_get_userbyid(nspowner) = owner) THEN
+      EXECUTE format('ALTER SCHEMA %I OWNER TO %I', 'ql3_queue_river'::name, owner);
+    END IF;
+    FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'river_job' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['ql3_queue_river'::name, (parse_ident('public.river_job'))[1]::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_river'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+    LOOP
+      CONTINUE WHEN pg_get_userbyid(object.owner) = owner OR object.type = 'INDEX';
+      EXECUTE format('ALTER %s %s OWNER TO %I', object.type, object.identity, owner);
+    END LOOP;
+  EXCEPTION WHEN insufficient_privilege THEN
+    RAISE insufficient_privilege USING
+      MESSAGE = format('cannot transfer ql3''s objects to role %I, which owns the job table', owner),
+      DETAIL = SQLERRM,
+      HINT = 'Repeat the command as a superuser or as a member of both roles, or use REASSIGN OWNED.';
+  END;
+END $$;
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = (parse_ident('public.river_job'))[1]::name AND relname = 'river_job'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+DO $$ BEGIN
+  IF current_setting('ql3_preset.locked_at') <> '' THEN
+    LOCK TABLE public.river_job IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+END $$;
+
+-- Gathers the objects of an earlier attach where this one expects them. It notes them and their
+-- grants for close.sql, and the former trigger's state (tgenabled, or empty) for the preset.
+DO $$
+DECLARE
+  object record;
+  target name;
+  grants jsonb := '[]';
+  tables oid[] := '{}';
+  trigger record;
+BEGIN
+  PERFORM set_config('ql3_preset.trigger_state', '', true);
+  FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'river_job' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['ql3_queue_river'::name, (parse_ident('public.river_job'))[1]::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_river'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+  LOOP
+    -- Revisions 1 and 2 left default privileges in place. Those are not kept.
+    grants := grants || to_jsonb(ARRAY(
+      SELECT jsonb_build_object('name', object.name, 'privilege', a.privilege_type,
+                                'grantee', a.grantee, 'grantable', a.is_grantable)
+        FROM aclexplode(object.acl) AS a
+       WHERE a.grantee <> object.owner AND (a.grantee <> 0 OR object.type <> 'FUNCTION')
+         AND (0 >= 3 OR NOT EXISTS (
+                SELECT FROM pg_default_acl AS d, aclexplode(d.defaclacl) AS given
+                 WHERE d.defaclrole = object.owner AND d.defaclnamespace IN (0, object.namespace)
+                   AND given.grantee = a.grantee AND given.privilege_type = a.privilege_type))));
+
+    IF object.type = 'TABLE' THEN
+      tables := tables || object.oid;
+    END IF;
+    IF object.type <> 'INDEX' THEN
+      EXECUTE format('GRANT ALL ON %s %s TO CURRENT_USER', replace(object.type, 'VIEW', 'TABLE'),
+                     object.identity);
+    END IF;
+
+    -- A trigger may be on a table that has since been renamed or replaced.
+    FOR trigger IN
+      SELECT tgname, tgrelid::regclass, tgenabled FROM pg_trigger
+       WHERE object.is_trigger AND tgfoid = object.oid AND tgparentid = 0
+         AND tgname IN ('ql3_taken', 'ql3_truncated', 'ql3_inserted', 'ql3_written', 'ql3_deleting',
+                        'ql3_deleted', 'ql3_fence')
+    LOOP
+      IF trigger.tgrelid = 'public.river_job'::regclass AND trigger.tgname = 'ql3_taken' THEN
+        PERFORM set_config('ql3_preset.trigger_state', trigger.tgenabled::text, true);
+      END IF;
+      EXECUTE format('DROP TRIGGER %I ON %s', trigger.tgname, trigger.tgrelid);
+    END LOOP;
+
+    target := CASE WHEN object.name IN ('ql3_river', 'ql3_river_put_back') THEN (parse_ident('public.river_job'))[1]::name
+                   ELSE 'ql3_queue_river'::name END;
+    IF object.type = 'INDEX' THEN
+      CONTINUE WHEN EXISTS (SELECT FROM pg_index
+                             WHERE indexrelid = object.oid AND indrelid = 'public.river_job'::regclass);
+      EXECUTE format('DROP INDEX %s', object.oid::regclass);
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[])
+          AND NOT starts_with(object.name, 'ql3_river') THEN
+      EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
+    ELSIF object.place <> target AND object.name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[]) THEN
+      BEGIN
+        EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
+      EXCEPTION WHEN duplicate_table OR duplicate_function OR duplicate_object THEN
+        NULL;  -- close.sql drops this copy, once nothing depends on it
+      END;
+    END IF;
+  END LOOP;
+  PERFORM set_config('ql3_preset.grants', grants::text, true),
+          set_config('ql3_preset.old_tables', tables::text, true);
+
+  -- CREATE TABLE IF NOT EXISTS must not adopt a table of another role: its triggers would run as us.
+  SELECT c.oid::regclass AS identity INTO object
+    FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+   WHERE pg_get_userbyid(c.relowner) <> current_user
+     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[])
+          OR n.nspname = (parse_ident('public.river_job'))[1]::name AND c.relname = 'ql3_river');
+  IF FOUND THEN
+    RAISE 'table % belongs to another role', object.identity
+      USING HINT = format('Drop it, or change its owner to %I.', current_user);
+  END IF;
+END $$;
+
+-- Leases and exit records of "ql3 run". An incarnation is one start of a wrapped worker.
+--
+-- Run this as the owner of the source view, in one transaction. It can be rerun.
+-- Any role with USAGE on the schema may call the functions. They change only the incarnations of
+-- the session's login role, apart from pruning.
+
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_incarnations (
+  id             text COLLATE "C" PRIMARY KEY,  -- TAG/ROLE, so roles cannot share an incarnation
+  role           name NOT NULL,
+  host           text NOT NULL CHECK (length(host) <= 255),
+  pid            integer NOT NULL,              -- of the wrapper
+  pooled         boolean NOT NULL,              -- the wrapper connects through a pooler
+  client_addr    inet,
+  started_at     timestamptz NOT NULL,
+  lease          interval NOT NULL CHECK (lease BETWEEN '1 second' AND '1 hour'),
+  freezes        boolean NOT NULL DEFAULT false,  -- only then can the lease expire
+  renewed_at     timestamptz NOT NULL,
+  steady_since   timestamptz NOT NULL,          -- renewed without a gap since then
+  server_started timestamptz,                   -- identifies the server of the last renewal
+  ended_at       timestamptz,
+  how            text CHECK (how IN ('exited', 'expired')),
+  wait_status    integer,
+  released_at    timestamptz                    -- no session of the worker can commit any more
+);
+
+DO $ql3$
+DECLARE
+  incarnations record;
+BEGIN
+  SELECT c.* INTO STRICT incarnations
+    FROM pg_catalog.pg_class AS c
+   WHERE c.reltype = pg_catalog.pg_typeof(NULL::ql3_queue_river.ql3_river_incarnations)::oid;
+  IF pg_catalog.pg_get_userbyid(incarnations.relowner) <> current_user THEN
+    RAISE 'table % belongs to another role', incarnations.oid::regclass;
+  END IF;
+END $ql3$;
+
+-- For "ql3 run --presume-dead", which needs presume.sql too.
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  ADD COLUMN IF NOT EXISTS presume_after interval,     -- NULL: never presumed dead
+  ADD COLUMN IF NOT EXISTS backend       integer,      -- the wrapper's session, if its end is a sign
+  ADD COLUMN IF NOT EXISTS tag_seen      boolean NOT NULL DEFAULT false,  -- on a session or a job
+  ADD COLUMN IF NOT EXISTS away_since    timestamptz,  -- the last gap in its renewals
+  ADD COLUMN IF NOT EXISTS returned_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS heard_at      timestamptz,  -- the last sign of life, or excuse, since then
+  ADD COLUMN IF NOT EXISTS presumed_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS presumed_on   timestamptz,  -- the start of the server, at a witness's last note
+  ADD COLUMN IF NOT EXISTS presumed_by   text,         -- the rule
+  ADD COLUMN IF NOT EXISTS forfeited     boolean NOT NULL DEFAULT false;  -- a job was requeued
+
+-- For a worker that forks; see children.sql.
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  -- The death of one of its children may go unnoticed.
+  ADD COLUMN IF NOT EXISTS hides_children boolean NOT NULL DEFAULT false,
+  ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
+  ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
+
+-- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_guard() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE') THEN
+    RAISE insufficient_privilege
+      USING MESSAGE = format('only the owner of table %s may change it', TG_RELID::regclass);
+  END IF;
+  RETURN NULL;
+END $ql3$;
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_incarnations;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_incarnations
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
+
+-- With these, a renewal reads only the rows that need work.
+CREATE INDEX IF NOT EXISTS ql3_river_incarnations_leased
+  ON ql3_queue_river.ql3_river_incarnations (role, renewed_at) WHERE ended_at IS NULL AND freezes;
+CREATE INDEX IF NOT EXISTS ql3_river_incarnations_ended
+  ON ql3_queue_river.ql3_river_incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
+
+-- The source view joins this. Only a released incarnation is evidence of death. A presumption is not:
+-- it can be revoked, and covers only the jobs that were taken before it. A failover can keep it and
+-- lose the renewal that revoked it, so until it is used, it counts only on the server that made it.
+CREATE OR REPLACE VIEW ql3_queue_river.ql3_river_incarnation_states AS
+SELECT id AS incarnation,
+       CASE WHEN released_at IS NOT NULL THEN how
+            WHEN ended_at IS NULL AND p.is_presumed THEN 'presumed'
+            WHEN ended_at IS NULL AND renewed_at + lease >= statement_timestamp() THEN 'running'
+            ELSE 'lapsed'
+       END AS incarnation_state,
+       wait_status AS incarnation_status,
+       coalesce(ended_at, CASE WHEN p.is_presumed THEN presumed_at END) AS incarnation_ended_at,
+       host AS incarnation_host,
+       children_at IS NOT NULL AS incarnation_reports_children
+  FROM ql3_queue_river.ql3_river_incarnations,
+       LATERAL (SELECT presumed_at IS NOT NULL
+                       AND (forfeited OR presumed_on = pg_catalog.pg_postmaster_start_time()))
+         AS p (is_presumed);
+
+-- Default privileges open neither, and no grant lets one role write another's rows.
+DO $ql3$
+DECLARE
+  statement text;
+BEGIN
+  FOR statement IN
+    SELECT pg_catalog.format('REVOKE %s ON %s FROM %s CASCADE', a.privilege_type, c.oid::regclass,
+                             coalesce(nullif(a.grantee, 0::oid)::regrole::text, 'PUBLIC'))
+      FROM pg_catalog.pg_class AS c, pg_catalog.aclexplode(c.relacl) AS a
+     WHERE c.reltype IN (pg_catalog.pg_typeof(NULL::ql3_queue_river.ql3_river_incarnations)::oid,
+                         pg_catalog.pg_typeof(NULL::ql3_queue_river.ql3_river_incarnation_states)::oid)
+       AND a.grantee <> c.relowner
+       AND (a.privilege_type <> 'SELECT' OR EXISTS (
+              SELECT FROM pg_catalog.pg_default_acl AS d, pg_catalog.aclexplode(d.defaclacl) AS given
+               WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0::oid, c.relnamespace)
+                 AND given.grantee = a.grantee AND given.privilege_type = 'SELECT'))
+  LOOP
+    EXECUTE statement;
+  END LOOP;
+END $ql3$;
+
+-- The incarnation of the current connection, or NULL if it has none or a pooler may have left
+-- another client's name on it. A name is reliable if it came in the startup packet, or if it has
+-- the suffix of PgBouncer's application_name_add_host or of "ql3 run --trust-pooler".
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation() RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $ql3$
+DECLARE
+  tag constant text := current_setting('application_name');
+  mine constant text := left(tag, 20) || '/' || session_user::text;
+BEGIN
+  IF tag LIKE 'ql3:________________' THEN
+    -- Resetting the name returns its startup value, far faster than pg_settings does.
+    IF set_config('application_name', NULL, true) <> tag THEN
+      PERFORM set_config('application_name', tag, true);
+      RETURN NULL;
+    END IF;
+  ELSIF tag NOT LIKE 'ql3:________________ - %' THEN
+    RETURN NULL;
+  END IF;
+
+  -- "ql3 run -- pm2 start" passes the tag to a daemon and exits. A statement that starts after the
+  -- recorded end shows that the record says nothing about this worker.
+  PERFORM FROM ql3_queue_river.ql3_river_incarnations WHERE id = mine AND ended_at < statement_timestamp();
+  RETURN CASE WHEN NOT FOUND THEN mine END;
+EXCEPTION WHEN insufficient_privilege OR undefined_table OR invalid_schema_name THEN
+  RETURN NULL;  -- The caller's fetch must succeed, also after the table was moved or dropped.
+END $ql3$;
+
+-- A new row cannot expire before its first renewal: if this reply is lost, the wrapper does not
+-- know that it has a lease to enforce.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_register(
+  tag text, lease interval, host text, pid integer, age interval, pooled boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+BEGIN
+  IF tag !~ '^ql3:[0-9a-f]{16}$' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a tag is "ql3:" and 16 hexadecimal digits';
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_incarnations
+         (id, role, host, pid, pooled, client_addr, started_at, lease, renewed_at, steady_since)
+  VALUES (tag || '/' || session_user::text, session_user, host, pid, pooled, inet_client_addr(),
+          now() - age, lease, now(), now())
+      ON CONFLICT DO NOTHING;
+END $ql3$;
+
+-- Renews the caller's lease and expires other leases of its role. Returns 'renewed', 'release'
+-- (renewed, and some incarnation awaits release), 'ended' or 'missing'.
+--
+-- A lease expires half its length after its end. That time counts only while the caller itself
+-- renews on one server without a gap, so an outage or a clock step expires nothing.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_renew(tag text, will_freeze boolean)
+RETURNS text LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off AS $ql3$
+DECLARE
+  me record;
+  moment timestamptz;
+BEGIN
+  SELECT * INTO me FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = tag || '/' || session_user::text FOR UPDATE;
+  IF NOT FOUND OR me.role <> session_user THEN
+    RETURN 'missing';
+  ELSIF me.ended_at IS NOT NULL THEN
+    RETURN 'ended';
+  END IF;
+
+  -- The wrapper relies on an acknowledged renewal, so it must survive a crash.
+  IF current_setting('synchronous_commit') = 'off' THEN
+    PERFORM set_config('synchronous_commit', 'local', true);
+  END IF;
+
+  moment := clock_timestamp();
+  IF me.renewed_at NOT BETWEEN moment - me.lease / 3 AND moment
+     OR me.server_started IS DISTINCT FROM pg_postmaster_start_time() THEN
+    me.steady_since := moment;
+  END IF;
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
+         server_started = pg_postmaster_start_time()
+   WHERE id = me.id;
+
+  -- The longer of the two leases applies: a caller with a long lease overlooks short outages.
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET ended_at = moment, how = 'expired'
+   WHERE id = ANY (ARRAY(
+           SELECT id FROM ql3_queue_river.ql3_river_incarnations
+            WHERE role = session_user AND ended_at IS NULL AND freezes
+              AND renewed_at < moment - me.lease * 1.5
+              AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
+              FOR UPDATE SKIP LOCKED));
+
+  PERFORM FROM ql3_queue_river.ql3_river_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL LIMIT 1;
+  RETURN CASE WHEN FOUND THEN 'release' ELSE 'renewed' END;
+END $ql3$;
+
+-- Records that the worker's whole process tree was reaped.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_exit(tag text, status integer)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET ended_at = clock_timestamp(), how = 'exited', wait_status = status
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+$ql3$;
+
+-- The next three functions give the release function its access to the table and the source.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_ended()
+RETURNS SETOF ql3_queue_river.ql3_river_incarnations LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  SELECT * FROM ql3_queue_river.ql3_river_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL
+$ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_has_job(text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN EXISTS (SELECT FROM ql3_queue_river.ql3_river_source AS job
+                  WHERE job.incarnation = $1 || '/' || session_user::text);
+END $ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_released(tag text)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET released_at = clock_timestamp()
+   WHERE id = (SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                WHERE id = tag || '/' || session_user::text AND role = session_user
+                  AND ended_at IS NOT NULL AND released_at IS NULL
+                  FOR UPDATE SKIP LOCKED);
+  -- Supervisors that listen look at their sources now, instead of at the next poll.
+  NOTIFY ql3_incarnation
+$ql3$;
+
+-- Releases each ended incarnation of the caller's role once none of its sessions can commit, and
+-- returns the tags that still wait. Runs with the caller's privileges. A session that is known
+-- to be the worker's is terminated. Any other session with the tag is awaited until it is idle.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_release() RETURNS SETOF text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  dead record;
+  backend record;
+  tag text;
+  has_job boolean;
+  callers_role constant text := current_setting('role');
+  owned boolean;
+  last_request timestamptz;
+  waiting boolean;
+BEGIN
+  FOR dead IN SELECT * FROM ql3_queue_river.ql3_river_incarnation_ended() LOOP
+    tag := left(dead.id, 20);
+    waiting := false;
+    PERFORM pg_stat_clear_snapshot();
+    -- A job names the tag only if the worker claimed it over a direct connection.
+    has_job := false;
+    IF EXISTS (SELECT FROM pg_stat_activity WHERE application_name = tag) THEN
+      has_job := ql3_queue_river.ql3_river_incarnation_has_job(tag);
+    END IF;
+
+    -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
+    PERFORM set_config('role', 'none', true);
+    FOR backend IN
+      SELECT * FROM pg_stat_activity
+       WHERE left(application_name, 20) = tag AND usename = session_user
+         AND datname = current_database() AND pid <> pg_backend_pid()
+    LOOP
+      IF backend.application_name = tag AND has_job AND dead.wait_status = 0 THEN
+        -- A process that exits normally closes its connections. This one may belong to a live
+        -- worker that the command started elsewhere, as "docker run -d" does.
+        owned := false;
+        waiting := true;
+      ELSIF backend.application_name = tag THEN
+        owned := NOT dead.pooled
+                 AND backend.client_addr IS NOT DISTINCT FROM dead.client_addr
+                 AND backend.backend_start >= dead.started_at
+                 AND has_job;
+
+        -- The worker may also have used a pooler at its own address, which can leave the tag to
+        -- another client. The worker's sessions are silent. After an exit they also end by
+        -- themselves, unless a statement is running or on its way.
+        last_request := coalesce(backend.query_start, backend.backend_start);
+        waiting := waiting OR owned AND last_request < dead.ended_at;
+        IF dead.how = 'exited' THEN
+          owned := owned AND last_request < dead.ended_at
+                   AND dead.ended_at < clock_timestamp() - interval '1 second'
+                   AND backend.state <> 'idle in transaction';
+        ELSE
+          owned := owned AND last_request < clock_timestamp() - dead.lease / 3;
+        END IF;
+      ELSE
+        -- A pooler cannot pass on a connection inside a transaction block, and it discards one
+        -- whose client disconnected during a statement.
+        owned := backend.application_name LIKE tag || ' - %'
+                 AND backend.xact_start < dead.ended_at
+                 AND (backend.state = 'idle in transaction' OR dead.how = 'exited');
+      END IF;
+
+      IF owned THEN
+        waiting := true;
+        BEGIN
+          PERFORM pg_terminate_backend(backend.pid);
+        EXCEPTION WHEN insufficient_privilege THEN
+          NULL;  -- wait until the session ends by itself
+        END;
+      ELSIF coalesce(backend.state, '') NOT IN ('idle', 'idle in transaction (aborted)') THEN
+        waiting := true;
+      END IF;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+
+    IF waiting THEN
+      RETURN NEXT tag;
+    ELSE
+      PERFORM ql3_queue_river.ql3_river_incarnation_released(tag);
+    END IF;
+  END LOOP;
+END $ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN QUERY SELECT job.incarnation::text FROM ql3_queue_river.ql3_river_source AS job WHERE job.incarnation IS NOT NULL;
+END $ql3$;
+
+-- children.sql replaces this.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_prune_children() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$ BEGIN END $ql3$;
+
+-- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
+-- again if it is still alive. Nor does a lease whose role has no wrapper left. A forfeited wrapper
+-- must find its row, because it has a worker to kill.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_prune() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  old_rows constant text[] := ARRAY(
+    SELECT id FROM ql3_queue_river.ql3_river_incarnations
+     WHERE released_at < now() - interval '2 hours'
+        OR NOT freezes AND NOT forfeited AND renewed_at < now() - interval '2 hours'
+        OR renewed_at < now() - interval '7 days');
+BEGIN
+  PERFORM ql3_queue_river.ql3_river_prune_children();
+  IF old_rows = '{}' THEN
+    RETURN;  -- without reading the running jobs
+  END IF;
+  DELETE FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = ANY (ARRAY(
+           SELECT i.id FROM ql3_queue_river.ql3_river_incarnations AS i
+            WHERE i.id = ANY (old_rows)
+              AND (i.released_at IS NOT NULL OR i.renewed_at < now() - interval '2 hours')
+              AND i.id NOT IN (SELECT ql3_queue_river.ql3_river_named_incarnations())
+            LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));
+END $ql3$;
+
+GRANT EXECUTE ON FUNCTION
+  ql3_queue_river.ql3_river_incarnation(),
+  ql3_queue_river.ql3_river_incarnation_register(text, interval, text, integer, interval, boolean),
+  ql3_queue_river.ql3_river_incarnation_renew(text, boolean),
+  ql3_queue_river.ql3_river_incarnation_exit(text, integer),
+  ql3_queue_river.ql3_river_incarnation_ended(),
+  ql3_queue_river.ql3_river_incarnation_has_job(text),
+  ql3_queue_river.ql3_river_incarnation_released(text),
+  ql3_queue_river.ql3_river_incarnation_release(),
+  ql3_queue_river.ql3_river_incarnation_prune()
+  TO PUBLIC;
+
+-- Wrappers find the table by this comment. One that loses sight of the table stops enforcing its
+-- lease, so no lease may expire before it has been renewed under the new name.
+DO $$
+DECLARE
+  leases constant regclass := 'ql3_queue_river.ql3_river_incarnations';
+  description constant text := 'ql3 leases of schema ' || (parse_ident('public.river_job'))[1]::name;
+BEGIN
+  IF true OR obj_description(leases, 'pg_class') IS DISTINCT FROM description THEN
+    UPDATE ql3_queue_river.ql3_river_incarnations SET freezes = false WHERE ended_at IS NULL AND freezes;
+  END IF;
+  EXECUTE format('COMMENT ON TABLE %s IS %L', leases, description);
+END $$;
+
+-- How many workers each job has lost. A row is kept for 30 days after the job's last death.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_deaths (
+  job_id  text COLLATE "C" PRIMARY KEY,
+  deaths  integer NOT NULL,
+  failed  boolean NOT NULL,
+  died_at timestamptz NOT NULL
+);
+ALTER TABLE ql3_queue_river.ql3_river_deaths
+  ADD COLUMN IF NOT EXISTS shutdowns integer NOT NULL DEFAULT 0,  -- these are not among the deaths
+  -- It has failed in a shutdown, which --spare-deploys would have prevented.
+  ADD COLUMN IF NOT EXISTS was_sparable boolean NOT NULL DEFAULT false;
+CREATE INDEX IF NOT EXISTS ql3_river_deaths_died_at ON ql3_queue_river.ql3_river_deaths (died_at);
+
+-- Counts a death and decides whether the job fails. The count restarts if an operator retries a
+-- failed job. The caller holds the job's row lock.
+--
+-- `stop` is the result of stop_effect in stops.sql. For a spared job the result has no deaths, and
+-- the caller gives the attempt back. With `is_new_job`, earlier deaths under this ID do not count.
+DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_count_death(text, boolean),
+                        ql3_queue_river.ql3_river_count_death(text, boolean, text);
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_count_death(
+  job text, last_attempt boolean, stop text DEFAULT NULL, is_new_job boolean DEFAULT false)
+RETURNS ql3_queue_river.ql3_river_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  max_deaths constant integer := NULL;  -- NULL: only the queue's attempt limit applies
+  death ql3_queue_river.ql3_river_deaths;
+  total integer;
+BEGIN
+  IF stop = 'spared' THEN
+    DELETE FROM ql3_queue_river.ql3_river_deaths WHERE job_id = job AND is_new_job;
+    -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
+    death := ROW(job, 0, '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
+    RETURN death;
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_deaths
+  VALUES (job, 1, (last_attempt OR max_deaths <= 1 OR stop = 'repeated') IS TRUE, now())
+      ON CONFLICT DO NOTHING
+  RETURNING * INTO death;
+  IF NOT FOUND THEN
+    DELETE FROM ql3_queue_river.ql3_river_deaths WHERE job_id = job RETURNING * INTO death;
+    total := CASE WHEN NOT death.failed AND is_new_job IS NOT TRUE THEN death.deaths + 1 ELSE 1 END;
+    INSERT INTO ql3_queue_river.ql3_river_deaths
+    VALUES (job, total,
+            (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now(),
+            CASE WHEN death.failed OR is_new_job AND death.deaths > 0 THEN 0 ELSE death.shutdowns END)
+    RETURNING * INTO death;
+  END IF;
+
+  IF current_setting('ql3_preset.worker_0_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_river.ql3_river_prune_deaths();
+  END IF;
+  RETURN death;
+END $$;
+
+-- Once is enough for a batch of jobs.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_prune_deaths() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM set_config('ql3_preset.worker_0_pruned', 'on', true);
+  DELETE FROM ql3_queue_river.ql3_river_deaths
+   WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_queue_river.ql3_river_deaths
+                            WHERE died_at < now() - interval '30 days'
+                            LIMIT 1000 FOR UPDATE SKIP LOCKED));
+END $$;
+
+-- A liveness probe and a memory guard send SIGTERM too, and a job may cause them to. So only its first
+-- 20 shutdowns are not deaths.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_excuses_shutdown(job text, is_new_job boolean)
+RETURNS boolean LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  RETURN NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_deaths
+                      WHERE job_id = job AND shutdowns >= 20 AND NOT failed
+                        AND (is_new_job AND deaths > 0) IS NOT TRUE);
+END $$;
+
+-- Counts a shutdown in place of a death. The result is that of a first death, so the job runs again
+-- at once. With --spare-deploys it has no deaths, and the caller gives the attempt back.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_count_shutdown(
+  job text, last_attempt boolean, may_spare boolean, is_new_job boolean)
+RETURNS ql3_queue_river.ql3_river_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  never_repeats constant boolean := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
+  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ? 'spare_deploys';
+  fails constant boolean := never_repeats OR last_attempt IS TRUE AND NOT is_spared;
+  death ql3_queue_river.ql3_river_deaths;
+BEGIN
+  DELETE FROM ql3_queue_river.ql3_river_deaths WHERE job_id = job RETURNING * INTO death;
+  IF NOT FOUND OR death.failed OR is_new_job AND death.deaths > 0 THEN
+    death.deaths := 0;
+    death.shutdowns := 0;
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_deaths
+  VALUES (job, death.deaths, fails, now(), death.shutdowns + 1, fails AND may_spare AND NOT never_repeats)
+  RETURNING * INTO death;
+  death.deaths := CASE WHEN is_spared THEN 0 ELSE 1 END;
+  IF current_setting('ql3_preset.worker_0_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_river.ql3_river_prune_deaths();
+  END IF;
+  RETURN death;
+END $$;
+
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_attempts (
+  job_id       bigint,
+  attempted_at timestamptz,
+  incarnation  text COLLATE "C",
+  PRIMARY KEY (job_id, attempted_at)
+);
+ALTER TABLE ql3_queue_river.ql3_river_attempts ADD COLUMN IF NOT EXISTS taken_at timestamptz;
+
+-- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
+-- costs less than a write at the end of every job. A larger table is scanned less often. Nested
+-- loops are disabled because they take quadratic time when the statistics show too few running jobs.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_prune() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms' SET enable_nestloop = off SET jit = off AS $$
+DECLARE
+  -- Workers under SERIALIZABLE leave all of the work to a supervisor.
+  budget constant integer := CASE WHEN pg_trigger_depth() > 0 THEN 512 ELSE 2048 END * 1024;
+BEGIN
+  -- After a rename, another role could create a view under the job table's name. Two fetches that
+  -- prune at once could each wait for a record that the other has deleted.
+  IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND random() * pg_relation_size('ql3_queue_river.ql3_river_attempts') < budget
+     AND (SELECT pg_get_userbyid(relowner) = current_user
+            FROM pg_class WHERE oid = to_regclass('public.river_job'))
+     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                                   'ql3_queue_river.ql3_river_attempts'::regclass::oid::integer) THEN
+    -- EXECUTE plans for today's table sizes.
+    EXECUTE $prune$
+      WITH pruned AS (
+        DELETE FROM ql3_queue_river.ql3_river_attempts
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM ql3_queue_river.ql3_river_attempts AS a
+                                WHERE NOT EXISTS (SELECT FROM public.river_job AS j
+             WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at
+               AND j.state = 'running' AND j.finalized_at IS NULL)
+                                  FOR UPDATE SKIP LOCKED))
+        RETURNING *)
+      SELECT setval(last_take, moment)
+        FROM (SELECT NULL::timestamptz AS taken_at) AS none,
+             LATERAL (SELECT date_part('epoch', taken_at)::bigint FROM pruned
+                       ORDER BY 1 DESC NULLS LAST LIMIT 1) AS latest (moment),
+             CAST(pg_get_serial_sequence('ql3_queue_river.ql3_river_takers', 'last_take') AS regclass) AS last_take
+       WHERE moment > coalesce(pg_sequence_last_value(last_take), 0)
+    $prune$;
+  END IF;
+EXCEPTION WHEN OTHERS THEN
+  NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- Replaces that of incarnation.sql. The source does not name the holders of a job with a doubt.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT DISTINCT name::text FROM (SELECT incarnation FROM ql3_queue_river.ql3_river_attempts) AS named (name)
+                WHERE name IS NOT NULL;
+END $$;
+
+-- Returns the session's application_name. In session mode, Supavisor sets a name with the tag for each
+-- client, and reuses a connection only after DISCARD ALL, so that no other client can inherit it. This
+-- gives such a session the form of name by which ql3 recognizes a pooler's reliable tag.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_restore_tag() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  own_name constant text := current_setting('application_name');
+BEGIN
+  IF own_name !~ '^Supavisor - ql3:[0-9a-f]{16}($| - )' THEN
+    RETURN own_name;
+  END IF;
+  -- Resetting the name returns its startup value.
+  IF set_config('application_name', NULL, true) = 'Supavisor' THEN
+    RETURN set_config('application_name', substr(own_name, 13, 20) || ' - Supavisor', false);
+  END IF;
+  RETURN set_config('application_name', own_name, true);
+END $$;
+
+-- This connection's {application_name, incarnation, host, pid}. The result is cached for the
+-- session, unless the name is a tag that has no incarnation.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_worker() RETURNS text[]
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  worker text[] := '{NULL, NULL}'::text[] || '{}'::text[];
+BEGIN
+  worker[1] := ql3_queue_river.ql3_river_restore_tag();
+  IF worker[1] LIKE 'ql3:%' THEN
+    worker[2] := ql3_queue_river.ql3_river_incarnation();
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0', worker::text, worker[1] LIKE 'ql3:%' AND worker[2] IS NULL);
+  RETURN worker;
+END $$;
+
+-- The sessions that have taken jobs, for "ql3 doctor". A short job leaves no other trace of its
+-- worker. Recovery never reads this table. It is unlogged, so no publication includes it.
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_river.ql3_river_takers (
+  id          text COLLATE "C" PRIMARY KEY,  -- the sessions of one tag share a row
+  noted_at    timestamptz NOT NULL,
+  role        name,
+  client_name text,
+  client_addr inet,
+  backend     integer,
+  incarnation text,
+  worker      text,                          -- as the queue names it
+  changes     bigint,                        -- see the row "attach" below
+  -- Only its sequence is used. It holds the Unix time of a recent take, and needs no lock.
+  last_take   bigint GENERATED BY DEFAULT AS IDENTITY
+);
+
+-- When the present settings took effect, and how many rows of the job table had changed by then.
+INSERT INTO ql3_queue_river.ql3_river_takers AS t (id, noted_at, client_name, changes, last_take)
+SELECT 'attach', now(), 'ql3_preset.worker_0',
+       sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid)), 0
+  FROM (SELECT 'public.river_job'::regclass UNION SELECT relid FROM pg_partition_tree('public.river_job')) AS j (relid)
+    ON CONFLICT (id) DO UPDATE
+   SET noted_at = excluded.noted_at, client_name = excluded.client_name, changes = excluded.changes
+ WHERE t.client_name <> excluded.client_name;
+
+-- Notes that this session has taken a job. It writes one row for each name that the session has,
+-- which is more than one only behind a pooler. No failure here affects the job's record.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_note_taker(its_incarnation text, its_worker text)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
+DECLARE
+  its_name constant text := current_setting('application_name');
+  mark constant text := to_hex(hashtext(split_part(its_name, ' - ', 1))) || ' ';
+  marks constant text := coalesce(current_setting('ql3_preset.worker_0_names', true), '');
+  moment constant bigint := date_part('epoch', statement_timestamp());
+  is_new constant boolean := strpos(marks, mark) = 0 AND length(marks) < 4000;
+  is_due constant boolean := (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8);
+BEGIN
+  IF NOT (is_new OR is_due) THEN
+    RETURN;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_noted_until', (moment + 2)::text, false),
+          set_config('ql3_preset.worker_0_names', marks || CASE WHEN is_new THEN mark ELSE '' END, false);
+  BEGIN
+    PERFORM setval(pg_get_serial_sequence('ql3_queue_river.ql3_river_takers', 'last_take'), moment);
+    IF NOT is_new THEN
+      RETURN;
+    END IF;
+    -- At a higher isolation level, reading the table could make the fetch fail to serialize. Only
+    -- the size limit bounds it then.
+    IF current_setting('transaction_isolation') <> 'read committed' THEN
+      IF pg_relation_size('ql3_queue_river.ql3_river_takers') > 8 * 1024 * 1024 THEN
+        RETURN;
+      END IF;
+    ELSIF random() < 0.01 THEN
+      DELETE FROM ql3_queue_river.ql3_river_takers
+       WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_queue_river.ql3_river_takers
+                                WHERE backend NOT IN (SELECT pid FROM pg_stat_get_activity(NULL))
+                                ORDER BY noted_at DESC OFFSET 1000 FOR UPDATE SKIP LOCKED));
+    END IF;
+    INSERT INTO ql3_queue_river.ql3_river_takers
+    VALUES (CASE WHEN its_name LIKE 'ql3:%' THEN coalesce(its_incarnation, left(its_name, 20))
+                 ELSE format('%s %s %s', pg_backend_pid(), moment, mark) END,
+            statement_timestamp(), session_user, its_name, inet_client_addr(), pg_backend_pid(),
+            its_incarnation, left(its_worker, 255), NULL, 0)
+        ON CONFLICT DO NOTHING;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    NULL;
+  END;
+END $$;
+
+-- A short text that changes whenever a job may have lost its worker. While it stays the same and every
+-- job has a live wrapper, "ql3 watch" calls this instead of reading the source. It is NULL while a
+-- process without a wrapper takes jobs, because nothing would announce that process's death.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_pulse() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN (
+    SELECT concat_ws(' ', max(noted_at), (
+             SELECT sum(hashtextextended(concat(i.id, s.incarnation_state, i.children_at), 0))
+               FROM ql3_queue_river.ql3_river_incarnations AS i
+               JOIN ql3_queue_river.ql3_river_incarnation_states AS s ON s.incarnation = i.id))
+      FROM ql3_queue_river.ql3_river_takers
+    HAVING bool_or(incarnation IS NULL AND backend IS NOT NULL
+                   AND (noted_at > now() - interval '1 min'
+                        OR backend IN (SELECT pid FROM pg_stat_get_activity(NULL)))) IS NOT TRUE);
+END $$;
+
+-- The fence against late workers. A worker that may still be alive when ql3 takes a job from it can
+-- no longer change that job, unless it takes the job again. One that was presumed dead is about to be
+-- killed, and can take no job at all. Such a write raises the error QL002.
+--
+-- Each new fence advances a sequence, the epoch, which every session sees at once. A session that has
+-- found no fence for its worker does not look again until the epoch changes; see check_fence in defaults.sql.
+
+-- A truncation by autovacuum would lock the table, and a write passes if the table cannot be read.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_fences (
+  incarnation text COLLATE "C",
+  job_key     text COLLATE "C",
+  cause       text NOT NULL CHECK (cause IN ('presumption', 'operator', 'probe')),
+  fenced_at   timestamptz NOT NULL,
+  epoch       bigint GENERATED BY DEFAULT AS IDENTITY (SEQUENCE NAME ql3_queue_river.ql3_river_fence_epoch),
+  PRIMARY KEY (incarnation, job_key)
+) WITH (vacuum_truncate = off);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_fences;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_fences
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
+
+-- Without the fence, a worker can take a job again unnoticed, and must not be refused later.
+DELETE FROM ql3_queue_river.ql3_river_fences WHERE NOT true;
+
+-- Fences each holder of an attempt that may still be alive. The caller holds the job's row lock, so a
+-- late write either precedes the requeue, or waits and then sees the fence.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence_attempt(
+  judged_id text, judged_run text, judged_lost_at timestamptz, wanted_key text, evidence jsonb)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  attempt record;
+BEGIN
+  -- Once is enough for a batch of jobs.
+  IF current_setting('ql3_preset.worker_0_has_wrappers', true) IS DISTINCT FROM 'yes' THEN
+    PERFORM FROM ql3_queue_river.ql3_river_incarnations WHERE released_at IS NULL LIMIT 1;
+    IF NOT FOUND THEN
+      RETURN;
+    END IF;
+    PERFORM set_config('ql3_preset.worker_0_has_wrappers', 'yes', true);
+    DELETE FROM ql3_queue_river.ql3_river_fences
+     WHERE ctid = ANY (ARRAY(
+             SELECT ctid FROM ql3_queue_river.ql3_river_fences AS f
+              WHERE NOT (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+                 OR NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
+                                 WHERE id = f.incarnation AND released_at IS NULL)
+              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+  END IF;
+
+  attempt := ql3_queue_river.ql3_river_stop_attempt(judged_id, judged_run, judged_lost_at);
+  INSERT INTO ql3_queue_river.ql3_river_fences (incarnation, job_key, cause, fenced_at)
+  SELECT id, wanted_key,
+         CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
+              WHEN evidence ? 'operator' THEN 'operator'
+              ELSE 'probe' END,
+         now()
+    FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = ANY (ARRAY[attempt.holder]) AND released_at IS NULL
+      ON CONFLICT (incarnation, job_key) DO UPDATE
+     SET cause = excluded.cause, fenced_at = excluded.fenced_at;
+END $$;
+
+-- Whether this transaction sees every fence up to the given epoch. A sequence advances before the
+-- commit, so the transaction that adds a fence may still be open. It then holds a lock on the table.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_sees_fences(epoch text) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF current_setting('ql3_preset.worker_0_committed_epoch', true) IS DISTINCT FROM epoch THEN
+    BEGIN
+      LOCK TABLE ql3_queue_river.ql3_river_fences IN SHARE MODE NOWAIT;
+      RAISE 'release the lock';
+    EXCEPTION
+      WHEN lock_not_available THEN
+        RETURN false;
+      WHEN raise_exception THEN
+        PERFORM set_config('ql3_preset.worker_0_committed_epoch', epoch, false),
+                set_config('ql3_preset.worker_0_old_snapshot', 'on', true);
+    END;
+  END IF;
+  RETURN current_setting('transaction_isolation') = 'read committed'
+         OR current_setting('ql3_preset.worker_0_old_snapshot', true) IS DISTINCT FROM 'on';
+END $$;
+
+-- The incarnation of this session if it has a fence, or else NULL. The function "incarnation" ignores
+-- a tag that a pooler may have left to another client.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fenced_worker() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  unfenced text := concat('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass));
+  is_certain constant boolean := ql3_queue_river.ql3_river_sees_fences(unfenced);
+  me text;
+BEGIN
+  -- If there is no fence at all, the result holds for every client of a pooled session. Under
+  -- SERIALIZABLE a read takes a predicate lock, so it is left out until the first fence.
+  IF (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch') IS NULL THEN
+    NULL;
+  ELSIF EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences) THEN
+    PERFORM ql3_queue_river.ql3_river_restore_tag();
+    me := ql3_queue_river.ql3_river_incarnation();
+    IF EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences AS f WHERE incarnation = me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')) THEN
+      RETURN me;
+    END IF;
+    unfenced := unfenced || '/' || current_setting('application_name');
+  END IF;
+  IF is_certain THEN
+    PERFORM set_config('ql3_preset.worker_0_unfenced', unfenced, false);
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- Raises the error if this session must not make the write that a row trigger has seen. That is an
+-- AFTER trigger, so this runs once the write has the row's lock. Under READ COMMITTED it then sees a
+-- requeue that it has waited for. At a higher isolation level, such a write fails to serialize.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_check_fence(
+  operation text, OLD record, NEW record, old_xmin xid)
+RETURNS void LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
+DECLARE
+  ql3_me text;
+  ql3_key text;
+  ql3_takes boolean;
+  fence record;
+BEGIN
+  IF current_setting('ql3_transition.is_running', true) = 'on' THEN
+    RETURN;
+  END IF;
+  BEGIN
+    ql3_me := ql3_queue_river.ql3_river_fenced_worker();
+    IF ql3_me IS NULL THEN
+      RETURN;
+    END IF;
+    ql3_key := CASE WHEN 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN OLD.id::text END;
+    ql3_takes := (operation <> 'DELETE' AND (NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
+        AND NEW.attempted_at IS NOT NULL) AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL) IS TRUE;
+    SELECT f.xmin, f.cause, f.fenced_at, i.host, i.pid INTO fence
+      FROM ql3_queue_river.ql3_river_fences AS f LEFT JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = f.incarnation
+     WHERE f.incarnation = ql3_me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+       AND CASE WHEN ql3_takes THEN f.cause = 'presumption' ELSE f.job_key = ql3_key END
+     LIMIT 1;
+    IF NOT FOUND THEN
+      DELETE FROM ql3_queue_river.ql3_river_fences WHERE ql3_takes AND incarnation = ql3_me AND job_key = ql3_key;
+      RETURN;
+    END IF;
+    -- River and Chancy enqueue a duplicate with an upsert that leaves the row as it is.
+    IF NOT ql3_takes AND (operation = 'UPDATE' AND OLD *= NEW OR CASE WHEN operation = 'DELETE' THEN OLD.finalized_at IS NOT NULL
+              WHEN OLD.state = 'running'
+              THEN cardinality(NEW.errors) > coalesce(cardinality(OLD.errors), 0)
+                   AND NEW.errors[cardinality(NEW.errors)] ->> 'error' LIKE 'Stuck job rescued%'
+              ELSE OLD.state IN ('retryable', 'scheduled') AND NEW.state IN ('available', 'discarded') END) AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN
+      RETURN;
+    END IF;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    IF current_setting('ql3_preset.worker_0_fence_failed', true) IS DISTINCT FROM 'on' THEN
+      RAISE LOG 'ql3 cannot check its fence, and lets the write pass: %', SQLERRM;
+      PERFORM set_config('ql3_preset.worker_0_fence_failed', 'on', true);
+    END IF;
+    RETURN;
+  END;
+
+  RAISE USING
+    ERRCODE = 'QL002',
+    MESSAGE = format('worker %s (host %s, wrapper PID %s) cannot %s job %s', left(ql3_me, 20),
+                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END, ql3_key),
+    DETAIL = format('ql3 took %s from this worker at %s, because %s.',
+                    CASE WHEN ql3_takes THEN 'a job' ELSE 'the job' END, date_trunc('second', fence.fenced_at),
+                    CASE fence.cause WHEN 'presumption' THEN 'the worker was presumed dead'
+                                     WHEN 'operator' THEN 'an operator requeued it'
+                                     ELSE 'a probe reported the worker as dead' END),
+    HINT = CASE WHEN fence.cause = 'presumption' THEN 'Restart the worker.'
+                ELSE 'Discard the result of this run.' END;
+END $$;
+
+-- For the writes that the trigger ql3_taken does not see. It has no SET clause; see record.sql.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+      PERFORM ql3_queue_river.ql3_river_check_fence(
+        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+    END IF;
+  RETURN NULL;
+EXCEPTION
+  WHEN SQLSTATE 'QL002' THEN
+    RAISE;
+  WHEN OTHERS OR assert_failure THEN
+    RETURN NULL;  -- The source reports the damage.
+END $$;
+
+-- Locks the earlier records with these keys, for a write that has no error handler and so must not
+-- wait. Another session's pruning holds its records until that transaction ends. Returns false, and
+-- gives up recording in this transaction, if that takes too long.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_lock_records(wanted text[]) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
+SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  IF (SELECT CASE count(*) WHEN 0 THEN true ELSE count(*) = (
+               SELECT count(*) FROM (SELECT FROM ql3_queue_river.ql3_river_attempts WHERE false
+                                        FOR UPDATE SKIP LOCKED) AS free) END
+        FROM ql3_queue_river.ql3_river_attempts WHERE false) THEN
+    RETURN true;
+  END IF;
+  BEGIN
+    PERFORM FROM ql3_queue_river.ql3_river_attempts WHERE false FOR UPDATE;
+    RETURN true;
+  EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+    RAISE LOG 'ql3 cannot record the workers of %: %', 'public.river_job', SQLERRM;
+    PERFORM set_config('ql3_preset.worker_0_progress', 'failed', true);
+    RETURN false;
+  END;
+END $$;
+
+-- False if something was added to the records table that could reject one row and not another.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_records_are_plain() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class AS c
+    WHERE oid = 'ql3_queue_river.ql3_river_attempts'::regclass
+      AND relchecks = 0 AND NOT (relhasrules OR relforcerowsecurity)
+      AND NOT EXISTS (SELECT FROM pg_trigger
+                       WHERE tgrelid = c.oid AND tgfoid <> 'ql3_queue_river.ql3_river_replicated()'::regprocedure)
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
+                         AND (indisunique OR indisexclusion OR indexprs IS NOT NULL))
+      AND has_function_privilege('ql3_queue_river.ql3_river_lock_records(text[])'::regprocedure, 'EXECUTE')
+      AND true;
+  RETURN FOUND;
+END $$;
+
+-- Records the worker of a job that was just taken. If that fails, the fetch still succeeds.
+--
+-- An error handler around a write uses a subtransaction ID, and a backend caches only 64. So the
+-- handler covers the first 4 records of a transaction. By then, the transaction holds the locks
+-- that keep both tables as they are, and the same statement runs without a handler. At a higher
+-- isolation level any record can conflict with a concurrent pruning, so each has the handler.
+--
+-- This runs for every updated row, and a SET clause would double its cost. Every function,
+-- operator and type is therefore qualified, also in the definitions "taken" and "record".
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_taken() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+  progress pg_catalog.text;  -- of this transaction: a dot for each record, "proven" or "failed"
+  setting pg_catalog.text;
+  worker pg_catalog.text[];
+  unused pg_catalog.text;    -- an assignment is far cheaper than PERFORM
+
+BEGIN
+  BEGIN
+    IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+      PERFORM ql3_queue_river.ql3_river_check_fence(
+        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+    END IF;
+
+    IF (NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
+        AND NEW.attempted_at IS NOT NULL
+        AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL) IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
+    progress := coalesce(pg_catalog.current_setting('ql3_preset.worker_0_progress', true), '');
+    IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      RETURN NULL;
+    END IF;
+
+    setting := pg_catalog.current_setting('ql3_preset.worker_0', true);
+    worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
+    IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
+       IS NOT TRUE THEN
+      worker := ql3_queue_river.ql3_river_worker();
+      PERFORM ql3_queue_river.ql3_river_note_taker(worker[2], CASE WHEN 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN NEW.attempted_by[pg_catalog.cardinality(NEW.attempted_by)]::pg_catalog.text END);
+    END IF;
+    IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.002 THEN
+      PERFORM ql3_queue_river.ql3_river_prune();
+    END IF;
+    IF (worker[1] OPERATOR(pg_catalog.~~) 'ql3:%') IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
+
+    IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
+      setting := pg_catalog.current_setting('lock_timeout');
+      unused := pg_catalog.set_config('lock_timeout', '100ms', true);
+      INSERT INTO ql3_queue_river.ql3_river_attempts
+      SELECT NEW.id, NEW.attempted_at, worker[2], pg_catalog.statement_timestamp()
+       WHERE 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL
+          ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL;
+      unused := pg_catalog.set_config('lock_timeout', setting, true);
+      IF progress OPERATOR(pg_catalog.<>) '...' THEN
+        progress := progress OPERATOR(pg_catalog.||) '.';
+      ELSIF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'read committed'
+            AND ql3_queue_river.ql3_river_records_are_plain() THEN
+        progress := 'proven';
+      END IF;
+      unused := pg_catalog.set_config('ql3_preset.worker_0_progress', progress, true);
+      RETURN NULL;
+    END IF;
+  EXCEPTION WHEN SQLSTATE 'QL002' THEN
+    RAISE;
+  WHEN OTHERS OR assert_failure THEN
+    IF (pg_catalog.current_setting('ql3_preset.worker_0_progress', true) OPERATOR(pg_catalog.=) 'failed')
+       IS NOT TRUE THEN
+      RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
+      PERFORM pg_catalog.set_config('ql3_preset.worker_0_progress', 'failed', true);
+    END IF;
+    RETURN NULL;
+  END;
+  IF NULL::pg_catalog.text IS NOT NULL AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN
+    IF NOT ql3_queue_river.ql3_river_lock_records(ARRAY[NULL::pg_catalog.text]) AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN
+      RETURN NULL;
+    END IF;
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_attempts
+      SELECT NEW.id, NEW.attempted_at, worker[2], pg_catalog.statement_timestamp()
+       WHERE 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL
+          ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL;
+  RETURN NULL;
+END $$;
+
+-- TRUNCATE ... RESTART IDENTITY reuses job IDs, and a new job must not inherit any record.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_truncated() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  DELETE FROM ql3_queue_river.ql3_river_deaths;
+  DELETE FROM ql3_queue_river.ql3_river_attempts;
+  DELETE FROM ql3_queue_river.ql3_river_fences WHERE cause <> 'presumption';
+  RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
+  RETURN NULL;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_intact(thorough boolean) RETURNS boolean
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+BEGIN
+-- Raises an error if a change to the database keeps the preset from protecting jobs. Reads only
+-- the system catalogs, and needs no privilege. Without "thorough", it checks only the trigger.
+DECLARE
+  home constant oid := (SELECT oid FROM pg_namespace WHERE nspname = 'ql3_queue_river'::name);
+  jobs record;
+  fault text;
+BEGIN
+  SELECT oid, relowner AS owner INTO jobs
+    FROM pg_class
+   WHERE relname = 'river_job' AND relkind IN ('r', 'p')
+     AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = (parse_ident('public.river_job'))[1]::name);
+  IF NOT FOUND THEN
+    fault := format('table %I.%I does not exist', (parse_ident('public.river_job'))[1]::name, 'river_job');
+  END IF;
+  IF fault IS NULL THEN
+    WITH RECURSIVE tree (member) AS (
+      SELECT jobs.oid UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = member)
+    SELECT format('trigger ql3_taken on %s is missing or disabled', member::regclass) INTO fault
+      FROM tree
+     WHERE (SELECT (SELECT pronamespace FROM pg_proc WHERE oid = tgfoid) FROM pg_trigger
+             WHERE tgrelid = member AND tgname = 'ql3_taken' AND tgenabled IN ('O', 'A'))
+           IS DISTINCT FROM coalesce(home, 0)
+       AND (member = jobs.oid OR (SELECT relispartition FROM pg_class WHERE oid = member))
+     LIMIT 1;
+  END IF;
+  -- Citus takes a table over when it gets a foreign key to a reference table.
+  IF thorough AND to_regclass('pg_dist_partition') IS NOT NULL THEN
+    IF EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = jobs.oid) THEN
+      fault := 'Citus now manages the table, which then needs --no-trigger or --worker';
+    END IF;
+  END IF;
+  IF fault IS NULL AND thorough THEN
+    fault := coalesce(
+      'the queue has no column ' || (
+    -- The required columns that the queue's tables lack, or have with another type.
+    SELECT string_agg(replace(replace(wanted, ':', ' of type '), '|', ' or '), ', ')
+      FROM unnest('{river_job.id:integer, river_job.state, river_job.attempt:integer, river_job.max_attempts:integer, river_job.kind, river_job.errors:jsonb[], river_job.attempted_at:timestamptz, river_job.attempted_by:text[], river_job.metadata:jsonb, river_job.created_at, river_job.scheduled_at, river_job.finalized_at}'::text[]) AS wanted
+     WHERE NOT EXISTS (
+             SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+              WHERE a.attrelid = (
+                      SELECT oid FROM pg_class
+                       WHERE relname = split_part(wanted, '.', 1)::name AND relkind IN ('r', 'p')
+                         AND relnamespace = (SELECT oid FROM pg_namespace
+                                              WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+                AND a.attname = split_part(split_part(wanted, ':', 1), '.', 2)::name
+                AND coalesce(nullif(t.typbasetype, 0), t.oid) = ANY (
+                      CASE split_part(wanted, ':', 2)
+                        WHEN '' THEN ARRAY[t.typbasetype, t.oid]
+                        WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
+                        WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
+                        WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
+                        ELSE ARRAY(SELECT to_regtype(name)::oid
+                                     FROM unnest(string_to_array(split_part(wanted, ':', 2), '|')) AS name)
+                      END)
+             OFFSET 0)
+      ),
+      (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_river'::name, wanted,
+                     jobs.owner::regrole)
+         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
+        WHERE jobs.owner IS DISTINCT FROM coalesce(
+                (SELECT proowner FROM pg_proc
+                  WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
+                    AND has_function_privilege(proowner, oid, 'EXECUTE') LIMIT 1),
+                (SELECT relowner FROM pg_class
+                  WHERE relname = wanted AND relnamespace = home
+                    AND has_table_privilege(relowner, oid, 'SELECT')
+                    AND has_table_privilege(relowner, oid, 'UPDATE')
+                    AND (relkind = 'S' OR has_table_privilege(relowner, oid, 'INSERT')
+                                          AND has_table_privilege(relowner, oid, 'DELETE'))))
+        LIMIT 1),
+      (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
+         FROM unnest(ARRAY['ql3_truncated', CASE WHEN true THEN 'ql3_fence' END]::name[]) AS wanted
+        WHERE wanted IS NOT NULL
+          AND NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
+        LIMIT 1),
+      NULL);
+  END IF;
+  IF fault IS NOT NULL THEN
+    -- The extension keeps 255 bytes of a message.
+    RAISE object_not_in_prerequisite_state
+      USING MESSAGE = left(fault, 130) || '; repair it with: ql3 attach --preset river --kind river';
+  END IF;
+END;
+RETURN true;
+END $$;
+
+-- IMMUTABLE makes the planner call this before it inlines the next function, where a missing
+-- column would raise an error without a remedy. The result is never false.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_intact_when_planned() RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ql3_queue_river.ql3_river_intact(true);
+END $$;
+
+-- A child of a forking pool, such as Celery's or Solid Queue's, can die while its parent and its
+-- wrapper live. The wrapper reports the processes of its tree that have ended, and the database
+-- sessions that no live process can have owned. A job of a live wrapper then has one of two states:
+--
+-- child_exited: the job names the PID of a process that has ended. That is evidence.
+-- child_missing: its process may have ended. The job is unknown until its worker is stopped.
+
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_child_exits (
+  incarnation text COLLATE "C",
+  is_session  boolean,  -- the PID is that of a backend, and not of the worker's process
+  pid         integer,
+  ended_at    timestamptz NOT NULL,
+  PRIMARY KEY (incarnation, is_session, pid)
+);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_child_exits;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_child_exits
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
+
+-- Stores a wrapper's report, and returns whether this source can use reports of sessions.
+-- forks: the worker has a pool of processes.
+-- alive: the PIDs of its tree, or NULL if the wrapper does not list them.
+-- ended: an array of {is_session, pid, age}. Ages are in milliseconds.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_children(
+  tag text, forks boolean, alive integer[], ended jsonb)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET jit = off AS $$
+DECLARE
+  me constant text := tag || '/' || session_user::text;
+  is_useful boolean;
+BEGIN
+  IF cardinality(alive) > 4096 OR jsonb_array_length(ended) > 8192 THEN
+    RAISE program_limit_exceeded USING MESSAGE = 'the report names too many processes';
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_child_exits AS e
+  SELECT me, r.is_session, r.pid, statement_timestamp() - min(r.age) * interval '1 ms'
+    FROM jsonb_to_recordset(ended) AS r (is_session boolean, pid integer, age bigint)
+   WHERE CASE WHEN r.is_session THEN false ELSE false END
+     AND EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
+                  WHERE id = me AND role = session_user AND ended_at IS NULL)
+   GROUP BY r.is_session, r.pid
+      ON CONFLICT (incarnation, is_session, pid) DO UPDATE SET ended_at = excluded.ended_at;
+  is_useful := FOUND OR false AND alive IS NOT NULL;
+
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET hides_children = forks AND (NOT false OR alive IS NULL),
+         children = CASE WHEN false THEN alive END,
+         children_at = CASE WHEN is_useful THEN statement_timestamp() ELSE children_at END
+   WHERE id = me AND role = session_user AND ended_at IS NULL
+     AND (is_useful OR children IS NOT NULL OR hides_children <> forks);
+  RETURN false;
+END $$;
+
+-- The state of a live wrapper's job, or NULL if nothing suggests that its process has ended.
+-- written_at is the last write to the job by that worker, which shows that it was not lost before.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_child_state(
+  worker text, job_pid integer, job_backend integer, taken_at timestamptz, written_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN (
+    SELECT CASE WHEN job_pid = ANY (i.children) THEN NULL
+                WHEN e.ended_at >= written_at
+                THEN CASE WHEN e.is_session THEN 'child_missing' ELSE 'child_exited' END
+                -- A job that crashes its process at once ends it before the wrapper has seen it.
+                WHEN job_pid <> ALL (i.children) AND taken_at < i.children_at - interval '5 s'
+                THEN 'child_missing' END
+      FROM ql3_queue_river.ql3_river_incarnations AS i
+      LEFT JOIN ql3_queue_river.ql3_river_child_exits AS e
+             ON (e.incarnation, e.is_session, e.pid)
+                = (i.id, job_pid IS NULL, coalesce(job_pid, job_backend))
+     WHERE i.id = worker);
+END $$;
+
+-- Part of incarnation_prune. A pool that replaces its children after each job adds many rows. A job
+-- in a crash loop is listed only after an hour, and a job that is unknown can wait for days.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_prune_children() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF EXISTS (SELECT FROM ql3_queue_river.ql3_river_child_exits WHERE ended_at < now() - interval '3 hours') THEN
+    DELETE FROM ql3_queue_river.ql3_river_child_exits
+     WHERE ended_at < now() - interval '2 hours'
+       AND incarnation NOT IN (SELECT job.incarnation FROM ql3_queue_river.ql3_river_source AS job
+                                WHERE job.incarnation_state IN ('child_exited', 'child_missing'));
+  END IF;
+END $$;
+
+-- Running jobs. PostgreSQL does not track what a function's body names, so this blocks no change
+-- to the queue's tables. The planner inlines it, which a SET clause would prevent. ql3 reads it
+-- with pg_catalog as the search path.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_running_jobs(intact boolean)
+RETURNS TABLE (
+  id bigint, run_id smallint, status text, created_at timestamptz, lost_at timestamptz,
+  started_at timestamptz, job_kind text, host text, pid integer, worker_name text,
+  incarnation text, incarnation_state text, incarnation_status integer, incarnation_host text)
+LANGUAGE sql STABLE AS $$
+SELECT j.id::bigint,
+       j.attempt::smallint,
+       j.state::text,
+       j.created_at,
+       j.attempted_at,
+       j.attempted_at,
+       j.kind::text,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 1)
+            WHEN strpos(w.name, '_') BETWEEN 2 AND 60
+             AND substr(w.name, strpos(w.name, '_')) LIKE '!_2___!___!___T%' ESCAPE '!'
+            THEN split_part(w.name, '_', 1)
+       END,
+       CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
+       w.name,
+       a.incarnation,
+       CASE WHEN a.taken_at > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
+       CASE WHEN a.taken_at > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END,
+       i.incarnation_host
+  FROM public.river_job AS j
+ CROSS JOIN LATERAL (SELECT j.attempted_by[cardinality(j.attempted_by)]::text) AS w (name)
+ CROSS JOIN LATERAL (SELECT octet_length(split_part(w.name, ':', 2)) <@ int4range(1, 10)
+                        AND translate(split_part(w.name, ':', 2), '0123456789', '') = ''
+                        AND w.name NOT LIKE '%:%:%') AS p (has_pid)
+  LEFT JOIN ql3_queue_river.ql3_river_attempts AS a ON a.job_id = j.id AND a.attempted_at = j.attempted_at
+  LEFT JOIN ql3_queue_river.ql3_river_incarnation_states AS i ON i.incarnation = a.incarnation
+ WHERE j.state = 'running' AND j.attempted_at IS NOT NULL AND j.finalized_at IS NULL
+$$;
+
+
+-- "ql3 run --presume-dead": a wrapper that never freezes its worker, and may be presumed dead by
+-- another wrapper of its role, the witness. There are two rules:
+--
+-- closed: the wrapper's session and all tagged sessions have been gone for a tenth of presume_after,
+-- and at least 7 seconds.
+-- silent: for presume_after, the wrapper has not renewed and no tagged session has made a request.
+--
+-- Time is measured on the clock of the wrapper's route, and test connections must have shown that
+-- the wrapper could get in. A renewal revokes a presumption. Once a job has been requeued on it,
+-- the wrapper must kill its worker instead.
+
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  DROP COLUMN IF EXISTS closed_at,
+  -- Its last gap in renewals began with the loss of its connection.
+  ADD COLUMN IF NOT EXISTS lost_session     boolean NOT NULL DEFAULT true,
+  -- Why its last test connection failed
+  ADD COLUMN IF NOT EXISTS refusal          text CHECK (refusal IN ('login', 'connection')),
+  ADD COLUMN IF NOT EXISTS has_own_pool     boolean,      -- its pooler runs on its own host
+  -- What witnesses have noted since its last renewal
+  ADD COLUMN IF NOT EXISTS worker_active_at timestamptz,  -- the last request of a tagged session
+  ADD COLUMN IF NOT EXISTS heard_clock      interval,     -- the route's clock when it fell silent
+  ADD COLUMN IF NOT EXISTS closed_clock     interval,     -- and when its sessions were gone
+  ADD COLUMN IF NOT EXISTS open_sessions    integer[],    -- those that a requeue terminates
+  ADD COLUMN IF NOT EXISTS presumption_used boolean NOT NULL DEFAULT false;
+
+-- The advisory lock that a requeue holds while it waits for a witness to terminate sessions.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_requeue_key(worker text, presumed_at timestamptz)
+RETURNS bigint LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+  SELECT hashtextextended(worker, (date_part('epoch', presumed_at) * 1e6)::bigint)
+$$;
+
+-- The clocks on which the silence of a wrapper is measured; see presume.sql. A role has two routes
+-- to the server, the direct one and the one through a pooler. A route's clock advances while some
+-- wrapper reports over it, so an outage does not count, and the time of short-lived wrappers adds up.
+--
+-- Witnesses take turns, so that a renewal costs the same however many wrappers there are.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_witness_turns (
+  role     name,
+  pooled   boolean,
+  taken_at timestamptz NOT NULL,
+  PRIMARY KEY (role, pooled)
+);
+ALTER TABLE ql3_queue_river.ql3_river_witness_turns
+  DROP COLUMN IF EXISTS steadiest,
+  DROP COLUMN IF EXISTS steadiest_at,
+  ADD COLUMN IF NOT EXISTS clock         interval NOT NULL DEFAULT '0',
+  ADD COLUMN IF NOT EXISTS counted_at    timestamptz NOT NULL DEFAULT now(),  -- when it read so
+  ADD COLUMN IF NOT EXISTS running_since timestamptz NOT NULL DEFAULT now(),  -- its last standstill
+  -- The clock at the first and the last of a series of test connections that all succeeded
+  ADD COLUMN IF NOT EXISTS first_entry   interval,
+  ADD COLUMN IF NOT EXISTS last_entry    interval,
+  ADD COLUMN IF NOT EXISTS refused_at    timestamptz,  -- the last test connection failed then
+  ADD COLUMN IF NOT EXISTS jammed_at     timestamptz;  -- one failed that was expected to succeed
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_witness_turns;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_witness_turns
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
+
+-- Renews as incarnation_renew does, whose results released wrappers rely on. There is one more
+-- result, 'forfeited'. `is_witness` asks the caller to take its turn; see witness.sql.
+--
+-- patience: the argument of --presume-dead, or NULL.
+-- direct: the end of the caller's session would show that its container has ended.
+-- reconnected: the caller has lost its connection since its last renewal.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_attend(
+  tag text, will_freeze boolean, patience interval, direct boolean, saw_tag boolean,
+  reconnected boolean, OUT result text, OUT is_witness boolean)
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+DECLARE
+  own_backend constant integer := CASE WHEN direct AND patience IS NOT NULL THEN pg_backend_pid() END;
+  me record;
+  moment timestamptz;
+  was_away boolean;
+BEGIN
+  is_witness := false;
+  IF patience < '12 seconds' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a worker is presumed dead after at least 12 seconds';
+  END IF;
+  SELECT * INTO me FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     FOR UPDATE;
+  moment := clock_timestamp();
+  was_away := me.server_started IS NOT NULL
+              AND (reconnected OR me.renewed_at < moment - me.lease / 3);
+  -- The server's time may step back, so a renewal erases what witnesses noted instead of outdating it.
+  IF FOUND AND (was_away OR coalesce(me.presumed_on, me.heard_at, me.presumed_at) IS NOT NULL
+                OR (me.presume_after, me.backend, me.tag_seen)
+                   IS DISTINCT FROM (patience, own_backend, saw_tag)) THEN
+    UPDATE ql3_queue_river.ql3_river_incarnations
+       SET presume_after = patience, backend = own_backend, tag_seen = saw_tag,
+           heard_at = NULL, heard_clock = NULL, closed_clock = NULL, worker_active_at = NULL,
+           presumed_at = NULL, presumed_by = NULL, presumed_on = NULL,
+           open_sessions = NULL, presumption_used = false,
+           steady_since = CASE WHEN was_away THEN moment ELSE steady_since END,
+           away_since = CASE WHEN was_away THEN renewed_at ELSE away_since END,
+           returned_at = CASE WHEN was_away THEN moment ELSE returned_at END,
+           lost_session = CASE WHEN was_away THEN reconnected ELSE lost_session END,
+           -- PgBouncer's application_name_add_host appends the address of its client.
+           has_own_pool = pooled AND NOT inet_client_addr() <<= ANY ('{127.0.0.0/8,::1}')
+                          AND substring(current_setting('application_name')
+                                        FROM ' - [[]?(unix|[0-9a-f.:]+(?=[]]?:[0-9]+$))')
+                              IN ('unix', '127.0.0.1', '::1', host(inet_client_addr()))
+     WHERE id = me.id;
+  END IF;
+
+  result := ql3_queue_river.ql3_river_incarnation_renew(tag, will_freeze);
+  IF me.forfeited THEN
+    result := 'forfeited';
+  END IF;
+  IF patience IS NULL OR result NOT IN ('renewed', 'release') THEN
+    RETURN;
+  END IF;
+
+  -- A wrapper with an outdated password can prove nothing, so it leaves the turns to the others.
+  moment := clock_timestamp();
+  UPDATE ql3_queue_river.ql3_river_witness_turns
+     SET taken_at = moment
+   WHERE (role, pooled) = (SELECT role, pooled FROM ql3_queue_river.ql3_river_witness_turns
+                            WHERE role = session_user AND pooled = me.pooled
+                              AND abs(date_part('epoch', moment - taken_at))
+                                  > CASE WHEN me.refusal IS NULL THEN 1 ELSE 3 END
+                              FOR UPDATE SKIP LOCKED);
+  is_witness := FOUND;
+  IF is_witness THEN
+    PERFORM ql3_queue_river.ql3_river_advance_clocks(me.id, reconnected);
+  ELSIF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_witness_turns
+                     WHERE role = session_user AND pooled = me.pooled) THEN
+    INSERT INTO ql3_queue_river.ql3_river_witness_turns (role, pooled, taken_at)
+    VALUES (session_user, me.pooled, moment) ON CONFLICT DO NOTHING;
+    is_witness := true;
+  END IF;
+END $$;
+
+-- Counts the time since the last turn. Of a gap of more than 4 s, only the part counts in which this
+-- witness has renewed steadily. A pooled witness also shows that the server is up, so it advances
+-- both clocks. A direct one would not notice that a pooler is down, or that its pool is full.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_advance_clocks(witness text, reconnected boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  me record;
+  route record;
+  counts_from timestamptz;
+BEGIN
+  SELECT pooled, renewed_at, steady_since INTO me FROM ql3_queue_river.ql3_river_incarnations WHERE id = witness;
+  FOR route IN
+    SELECT pooled, counted_at, abs(date_part('epoch', me.renewed_at - counted_at)) > 4 AS stood_still
+      FROM ql3_queue_river.ql3_river_witness_turns
+     WHERE role = session_user AND pooled <= me.pooled
+       AND counted_at NOT BETWEEN me.renewed_at AND me.renewed_at + interval '4 s'
+       FOR UPDATE SKIP LOCKED
+  LOOP
+    counts_from := least(me.renewed_at,
+                         greatest(route.counted_at, CASE WHEN route.stood_still THEN me.steady_since END));
+    UPDATE ql3_queue_river.ql3_river_witness_turns
+       SET clock = clock + (me.renewed_at - counts_from), counted_at = me.renewed_at,
+           running_since = CASE WHEN route.stood_still THEN counts_from ELSE running_since END,
+           -- After an outage, a wrapper needs the time of a new series to get in.
+           first_entry = CASE WHEN NOT (route.stood_still AND reconnected) THEN first_entry END
+     WHERE role = session_user AND pooled = route.pooled;
+  END LOOP;
+END $$;
+
+-- Records a wrapper's test connection. After a success, that connection makes the call with NULL.
+-- Otherwise the wrapper's usual one does, with 'login' if the login was rejected, or 'connection'.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_entry(tag text, failure text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+BEGIN
+  SELECT id, pooled, refusal INTO me FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF me.refusal IS DISTINCT FROM failure THEN
+    UPDATE ql3_queue_river.ql3_river_incarnations SET refusal = failure WHERE id = me.id;
+  END IF;
+  UPDATE ql3_queue_river.ql3_river_witness_turns
+     SET first_entry = CASE WHEN failure IS NOT NULL THEN NULL
+                            WHEN last_entry > clock - interval '5 s' THEN coalesce(first_entry, clock)
+                            ELSE clock END,
+         last_entry = CASE WHEN failure IS NULL THEN clock END,
+         refused_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() END,
+         -- A wrapper's repeated failures, as with a broken resolver, and its outdated password say
+         -- nothing about the others.
+         jammed_at = CASE WHEN failure = 'connection' AND me.refusal IS NULL THEN clock_timestamp()
+                          ELSE jammed_at END
+   WHERE role = session_user AND pooled = me.pooled;
+END $$;
+
+-- The turn of a witness, which applies the rules of presume.sql to the other wrappers of its role.
+
+-- The time for which all sessions must have been gone, given the argument of --presume-dead.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_closed_window(patience interval) RETURNS interval
+LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(patience OPERATOR(pg_catalog./) 10, '7 s') $$;
+
+-- Applies the rules to what a witness has seen: the sessions of its role, the last request under
+-- each tag, and whether the limits on connections seem to be reached. A witness of release 1.3.0
+-- makes no test connections, and passes false as `can_test`.
+--
+-- Returns each incarnation that is late. `due` is the time at which a rule will apply, or NULL if
+-- it is presumed dead. `needs_entry` asks the witness for a test connection.
+DROP FUNCTION IF EXISTS
+  ql3_queue_river.ql3_river_incarnation_presume(text, integer[], text[], timestamptz[], boolean);
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_presume(
+  tag text, backends integer[], tags text[], activity timestamptz[], seems_full boolean,
+  can_test boolean)
+RETURNS TABLE (late_tag text, due timestamptz, needs_entry boolean, late_pooled boolean,
+               late_addr inet, late_started timestamptz)
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET enable_nestloop = off
+SET jit = off AS $$
+DECLARE
+  moment constant timestamptz := statement_timestamp();
+  me record;
+  late record;
+  locked_out boolean;
+  heard timestamptz;
+  silent_from interval;
+  closed_from interval;
+  closed_due timestamptz;
+  rule text;
+BEGIN
+  -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
+  -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
+  SELECT i.*, route.taken_at >= i.renewed_at AS has_turn,
+         (route.last_entry - route.first_entry >= interval '4 s'
+          AND route.clock - route.last_entry <= interval '4 s') IS TRUE AS has_entered
+    INTO me
+    FROM ql3_queue_river.ql3_river_incarnations AS i JOIN ql3_queue_river.ql3_river_witness_turns AS route USING (role, pooled)
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     AND presume_after IS NOT NULL AND server_started = pg_postmaster_start_time()
+     AND moment BETWEEN renewed_at AND renewed_at + lease / 3;
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+
+  FOR late IN
+    WITH returned AS MATERIALIZED (
+      SELECT away_since, returned_at, lost_session FROM ql3_queue_river.ql3_river_incarnations
+       WHERE role = session_user AND returned_at BETWEEN moment - interval '1 minute' AND moment)
+    SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since, route.jammed_at,
+           route.clock + (moment - route.counted_at) AS clock,
+           route.refused_at > moment - interval '10 s' AS is_refused,
+           -- After the restart of a starved server, wrappers come back over minutes. One that went
+           -- away together with this one shows that the outage is not over. A wrapper under a CPU
+           -- limit is often away for a few seconds, which shows nothing.
+           (SELECT max(r.returned_at) FROM returned AS r
+             WHERE r.returned_at > i.renewed_at AND r.away_since < i.renewed_at + interval '6 s'
+               AND r.returned_at > r.away_since + interval '10 s') AS other_returned_at,
+           i.backend IS NOT NULL AND EXISTS (
+             SELECT FROM returned AS r
+              WHERE r.returned_at > i.renewed_at AND r.away_since < i.renewed_at + interval '6 s'
+                AND r.lost_session) AS shared_a_break
+      FROM ql3_queue_river.ql3_river_incarnations AS i
+      JOIN ql3_queue_river.ql3_river_witness_turns AS route USING (role, pooled)
+      LEFT JOIN unnest(backends) AS s (pid) ON s.pid = i.backend
+      LEFT JOIN unnest(tags, activity) AS t (tag, active_at) ON t.tag = left(i.id, 20)
+     WHERE i.role = session_user AND i.ended_at IS NULL AND i.presume_after IS NOT NULL
+       -- A direct witness does not notice that a pooler is down, or that its pool is full.
+       AND (me.pooled OR NOT i.pooled)
+       AND abs(date_part('epoch', moment - route.counted_at)) <= 4
+       AND i.renewed_at < moment
+       AND (i.renewed_at < moment - interval '3 s' OR i.backend IS NOT NULL AND s.pid IS NULL)
+       AND (NOT (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time())) OR t.active_at > i.presumed_at
+            OR i.open_sessions IS NOT NULL AND (t.tag IS NOT NULL OR NOT i.presumption_used))
+  LOOP
+    late_tag := left(late.id, 20);
+    late_pooled := late.pooled;
+    late_addr := late.client_addr;
+    late_started := late.started_at;
+    due := NULL;
+    needs_entry := false;
+    IF late.presumed_at >= coalesce(late.active_at, '-infinity')
+       AND (late.forfeited OR late.presumed_on = me.server_started) THEN
+      RETURN NEXT;  -- only for its open sessions
+      CONTINUE;
+    END IF;
+
+    -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
+    -- estimate serves where no test connection takes that wrapper's route.
+    locked_out := seems_full AND (me.pooled OR NOT can_test)
+                  AND NOT late.has_session AND NOT late.pooled;
+    -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
+    -- failed test starts the time again. So does the turn of a wrapper whose last test has failed,
+    -- because it gets a turn only if no other one reports.
+    locked_out := locked_out
+                  OR (late.jammed_at > greatest(late.renewed_at, late.heard_at)
+                      AND late.jammed_at <= moment
+                      OR me.refusal = 'connection' AND me.has_turn AND me.pooled = late.pooled) IS TRUE;
+    -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
+    heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
+                      CASE WHEN locked_out THEN moment END);
+    IF heard <= late.renewed_at THEN
+      heard := NULL;
+    END IF;
+    -- A failover can lose the last renewals, so readings count only on the server that took them.
+    IF (heard, me.server_started) IS NOT DISTINCT FROM (late.heard_at, late.presumed_on)
+       AND (heard > moment) IS NOT TRUE THEN
+      silent_from := late.heard_clock;
+    ELSE
+      silent_from := NULL;
+    END IF;
+    silent_from := coalesce(silent_from, late.clock - greatest(
+      '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+
+    -- If others lost their sessions too, as when a shared NAT gateway restarts, the close says
+    -- nothing about this container.
+    IF late.shared_a_break THEN
+      late.backend := NULL;
+    END IF;
+    -- A restart or a failover closes every session, and so does a break that the witness shared.
+    -- A single worker's successor has no earlier renewals, and counts if it connected at once.
+    closed_from := NULL;
+    IF late.backend IS NOT NULL AND NOT late.has_session AND late.active_at IS NULL
+       AND NOT locked_out AND late.server_started = me.server_started THEN
+      closed_from := coalesce(late.closed_clock, CASE
+        WHEN me.steady_since < greatest(late.renewed_at, me.started_at + interval '5 s') THEN late.clock END);
+    END IF;
+
+    closed_due := moment + ql3_queue_river.ql3_river_closed_window(late.presume_after) - (late.clock - closed_from);
+    due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
+    -- After a failed test they go on, so that the time counts from the end of the trouble.
+    needs_entry := me.has_turn
+                   AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at) IS TRUE;
+    rule := CASE WHEN can_test AND NOT me.has_entered OR late.is_refused THEN NULL
+                 WHEN closed_due <= moment THEN 'closed'
+                 WHEN due <= moment THEN 'silent' END;
+
+    IF rule IS NOT NULL OR late.presumed_at IS NOT NULL
+       OR (heard, silent_from, closed_from, me.server_started) IS DISTINCT FROM
+          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on)
+       OR late.shared_a_break THEN
+      UPDATE ql3_queue_river.ql3_river_incarnations
+         SET heard_at = heard, heard_clock = silent_from, closed_clock = closed_from,
+             worker_active_at = greatest(worker_active_at, late.active_at), backend = late.backend,
+             presumed_by = rule, presumed_at = CASE WHEN rule IS NOT NULL THEN moment END,
+             presumed_on = me.server_started, open_sessions = NULL, presumption_used = false
+       WHERE id = (SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                    WHERE id = late.id AND ended_at IS NULL
+                      AND (renewed_at, heard_at, closed_clock, presumed_at) IS NOT DISTINCT FROM
+                          (late.renewed_at, late.heard_at, late.closed_clock, late.presumed_at)
+                      FOR UPDATE SKIP LOCKED);
+      CONTINUE WHEN NOT FOUND;
+    END IF;
+    IF rule IS NOT NULL THEN
+      due := NULL;
+      needs_entry := false;
+      NOTIFY ql3_incarnation;
+    END IF;
+    RETURN NEXT;
+  END LOOP;
+END $$;
+
+-- Takes the sessions in which a presumed worker has a transaction open. Returns those to terminate,
+-- which are none unless a requeue has been made or waits in presumption_holds. That requeue's
+-- evidence names them. `is_fresh`: a requeue is likely to come at any moment.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_doomed(
+  late_tag text, held integer[], OUT doomed integer[], OUT is_fresh boolean)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  late record;
+BEGIN
+  SELECT id, presumed_at, open_sessions, presumption_used INTO late FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = late_tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     AND (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time()));
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  is_fresh := held <> '{}' AND late.presumed_at > clock_timestamp() - interval '3 s';
+  IF late.presumption_used
+     OR NOT pg_try_advisory_xact_lock_shared(ql3_queue_river.ql3_river_requeue_key(late.id, late.presumed_at)) THEN
+    doomed := ARRAY(SELECT unnest(held) INTERSECT SELECT unnest(late.open_sessions));
+  ELSIF late.open_sessions IS DISTINCT FROM nullif(held, '{}') THEN
+    UPDATE ql3_queue_river.ql3_river_incarnations SET open_sessions = nullif(held, '{}')
+     WHERE id = (SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                  WHERE id = late.id AND presumed_at = late.presumed_at AND NOT presumption_used
+                    FOR UPDATE SKIP LOCKED);
+  END IF;
+END $$;
+
+-- One turn of a witness. Runs with the caller's privileges, which show the sessions of its role.
+-- wait_ms: when the caller should call again, or NULL if it need not before its next turn.
+-- terminated: the sessions that it has terminated, each as "PID of worker TAG".
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_turn(
+  tag text, can_test boolean, OUT wait_ms bigint, OUT needs_entry boolean, OUT terminated text[])
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  callers_role constant text := current_setting('role');
+  sessions record;
+  tagged record;
+  late record;
+  held integer[];
+  fate record;
+  backend integer;
+  next_due timestamptz;
+BEGIN
+  needs_entry := false;
+  -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
+  PERFORM set_config('role', 'none', true);
+  SELECT coalesce(array_agg(pid) FILTER (WHERE usename = session_user), '{}') AS backends,
+         (count(*) >= current_setting('max_connections')::integer
+                      - current_setting('superuser_reserved_connections')::integer
+                      - coalesce(current_setting('reserved_connections', true)::integer, 0)
+          OR count(*) FILTER (WHERE usename = session_user)
+             >= (SELECT nullif(rolconnlimit, -1) FROM pg_roles WHERE rolname = session_user)
+          OR count(*) FILTER (WHERE datname = current_database())
+             >= (SELECT nullif(datconnlimit, -1) FROM pg_database WHERE datname = current_database())
+         ) IS TRUE AS seems_full
+    INTO sessions
+    FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL;
+  -- Only a client's request is a sign of life. A lost host's session stays active in a long query,
+  -- a COPY or a lock wait. Without track_activities, a request may come at any time.
+  SELECT array_agg(name) AS tags, array_agg(active_at) AS activity,
+         array_agg(name) FILTER (WHERE in_transaction) AS in_transaction
+    INTO tagged
+    FROM (SELECT left(application_name, 20),
+                 max(CASE WHEN state = 'disabled' THEN statement_timestamp()
+                          ELSE greatest(backend_start, query_start) END),
+                 bool_or(xact_start IS NOT NULL)
+            FROM pg_stat_activity
+           WHERE application_name LIKE 'ql3:%' AND usename = session_user
+             AND datname = current_database()
+           GROUP BY 1) AS t (name, active_at, in_transaction);
+  PERFORM set_config('role', callers_role, true);
+
+  FOR late IN
+    SELECT * FROM ql3_queue_river.ql3_river_incarnation_presume(tag, sessions.backends, tagged.tags, tagged.activity,
+                                                      sessions.seems_full, can_test)
+  LOOP
+    needs_entry := needs_entry OR late.needs_entry;
+    IF late.due > statement_timestamp() THEN
+      next_due := least(next_due, late.due);
+    END IF;
+    CONTINUE WHEN late.due IS NOT NULL;
+
+    -- A lost host's open transaction would keep the job's lock until the server's keepalive fails,
+    -- which takes two hours. The sessions are the worker's by the rules of a release.
+    held := '{}';
+    IF late.late_tag = ANY (tagged.in_transaction) THEN
+      PERFORM set_config('role', 'none', true);
+      held := ARRAY(
+        SELECT pid FROM pg_stat_activity
+         WHERE usename = session_user AND datname = current_database() AND xact_start IS NOT NULL
+           AND backend_type = 'client backend'
+           AND (application_name LIKE late.late_tag || ' - %'
+                OR application_name = late.late_tag AND NOT late.late_pooled
+                   AND client_addr IS NOT DISTINCT FROM late.late_addr
+                   AND backend_start >= late.late_started)
+         ORDER BY pid);
+      PERFORM set_config('role', callers_role, true);
+    END IF;
+    fate := ql3_queue_river.ql3_river_incarnation_doomed(late.late_tag, held);
+    IF fate.is_fresh OR fate.doomed <> '{}' THEN
+      next_due := statement_timestamp();
+    END IF;
+
+    PERFORM set_config('role', 'none', true);
+    FOREACH backend IN ARRAY coalesce(fate.doomed, '{}') LOOP
+      BEGIN
+        IF pg_terminate_backend(backend) THEN
+          terminated := terminated || format('%s of worker %s', backend, late.late_tag);
+          RAISE LOG 'ql3 terminated session % of worker %, which is presumed dead', backend, late.late_tag;
+        END IF;
+      EXCEPTION WHEN insufficient_privilege THEN
+        next_due := NULL;  -- the job waits until the session ends by itself
+      END;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+  END LOOP;
+  wait_ms := ceil(date_part('epoch', next_due - clock_timestamp()) * 1000);
+END $$;
+
+-- The turn of a wrapper of release 1.3.0.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_witness(tag text) RETURNS bigint
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (ql3_queue_river.ql3_river_incarnation_turn(tag, false)).wait_ms;
+END $$;
+
+-- A transition calls this first if its verdict rests on a presumption. The row locks order it with
+-- a renewal: either the wrapper is back and the job stays, or the wrapper will learn of the requeue.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_presumption_holds(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  attempt record;
+  presumed text[];
+  standing bigint;
+  worker record;
+  blockers integer[] := '{}';
+BEGIN
+  attempt := ql3_queue_river.ql3_river_stop_attempt(judged_id, judged_run, judged_lost_at);
+  IF attempt.holder_state IS DISTINCT FROM 'presumed' THEN
+    RETURN false;
+  END IF;
+  presumed := ARRAY(SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                     WHERE id = ANY (ARRAY[attempt.holder]) AND released_at IS NULL);
+  SELECT count(*) INTO standing
+    FROM (SELECT FROM ql3_queue_river.ql3_river_incarnations
+           WHERE id = ANY (presumed) AND ended_at IS NULL
+             AND (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time()))
+           ORDER BY id FOR UPDATE) AS locked;
+  PERFORM set_config('ql3_preset.worker_0_presumed', presumed::text, true);
+  IF standing <> cardinality(presumed) OR standing = 0 THEN
+    RETURN false;
+  END IF;
+
+  -- Only the worker's role may be able to terminate its sessions, so a witness does that. The wait
+  -- is shorter than a supervisor's statement timeout.
+  FOR worker IN
+    SELECT id, presumed_at, open_sessions FROM ql3_queue_river.ql3_river_incarnations
+     WHERE id = ANY (presumed) AND open_sessions IS NOT NULL AND NOT presumption_used ORDER BY id
+  LOOP
+    PERFORM pg_advisory_xact_lock(ql3_queue_river.ql3_river_requeue_key(worker.id, worker.presumed_at));
+    blockers := blockers || worker.open_sessions;
+  END LOOP;
+  WHILE blockers <> '{}' AND clock_timestamp() < statement_timestamp() + interval '2.5 s' LOOP
+    PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
+    blockers := ARRAY(SELECT pid FROM pg_stat_activity WHERE pid = ANY (blockers));
+  END LOOP;
+  RETURN true;
+END $$;
+
+-- The transition calls this once it has changed the job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_presumption_used() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  UPDATE ql3_queue_river.ql3_river_incarnations SET forfeited = true, presumption_used = true
+   WHERE id = ANY (current_setting('ql3_preset.worker_0_presumed')::text[]) AND NOT presumption_used;
+END $$;
+
+-- The source's column incarnation_silence, for a job whose state is 'lapsed' or 'presumed'.
+-- since: the wrapper's last renewal.
+-- awaits: what would end the doubt: 'release', 'lease', 'presumption' or 'operator'.
+-- after: the seconds of silence that this takes. witness: whether another wrapper can do it.
+-- refused: the witnesses cannot open a test connection, and so presume nothing.
+-- rule: the rule of a presumption. closed_for: the seconds that the rule "closed" takes.
+-- sessions: the PIDs of the sessions that a requeue terminates.
+-- sole: the job cannot be running outside the wrapper's container, and nothing else holds it back.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_silence(worker text, state text, sole boolean)
+RETURNS jsonb LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET TimeZone = 'UTC' SET jit = off AS $$
+DECLARE
+  i record;
+  facts jsonb;
+BEGIN
+  SELECT *, (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time())) AS is_presumed
+    INTO i FROM ql3_queue_river.ql3_river_incarnations WHERE id = worker;
+  IF NOT FOUND THEN
+    RETURN NULL;
+  END IF;
+  facts := jsonb_build_object('since', i.renewed_at, 'sole', sole);
+  IF state = 'presumed' THEN
+    RETURN facts || jsonb_build_object(
+      'rule', i.presumed_by, 'after', ceil(extract(epoch FROM i.presume_after))::integer,
+      'closed_for', floor(extract(epoch FROM ql3_queue_river.ql3_river_closed_window(i.presume_after)))::integer,
+      'sessions', coalesce(i.open_sessions, '{}'));
+  ELSIF i.released_at IS NOT NULL OR i.is_presumed THEN
+    -- The job was taken after the end, by a process that has outlived its wrapper.
+    RETURN facts || '{"awaits": "operator", "outlived": true, "sole": false}';
+  ELSIF i.ended_at IS NOT NULL THEN
+    RETURN facts || '{"awaits": "release", "sole": false}';
+  ELSIF i.freezes THEN
+    RETURN facts || jsonb_build_object(
+      'awaits', 'lease', 'after', ceil(extract(epoch FROM i.lease * 1.5))::integer,
+      'witness', EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
+                          WHERE role = i.role AND ended_at IS NULL
+                            AND renewed_at + lease / 2 > statement_timestamp()));
+  ELSIF i.presume_after IS NOT NULL THEN
+    RETURN (
+      SELECT facts || jsonb_build_object(
+               'awaits', 'presumption', 'after', ceil(extract(epoch FROM i.presume_after))::integer,
+               'witness', count(*) > 0 AND bool_or(is_refused) IS NOT TRUE,
+               'refused', bool_or(is_refused) IS TRUE)
+        FROM ql3_queue_river.ql3_river_witness_turns,
+             LATERAL (SELECT refused_at > statement_timestamp() - interval '10 s') AS t (is_refused)
+       WHERE role = i.role AND (pooled OR NOT i.pooled)
+         AND taken_at > statement_timestamp() - interval '10 s');
+  END IF;
+  RETURN facts || '{"awaits": "operator"}';
+END $$;
+
+-- A worker that dies soon after a SIGTERM or SIGINT to its wrapper was shut down, as in a deploy.
+-- The source reports that, the supervisor puts it into its evidence, and deaths.sql counts it.
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  -- If the wrapper renews after this time, the worker has survived the signal.
+  ADD COLUMN IF NOT EXISTS shutdown_until timestamptz;
+
+-- The wrapper calls this when the signal arrives, because it may soon be killed with its container.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_shutdown(tag text, time_left interval)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE ql3_queue_river.ql3_river_incarnations SET shutdown_until = clock_timestamp() + time_left
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
+-- The incarnations whose end is a shutdown. SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV are crashes
+-- whenever they come.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_shut_down() RETURNS SETOF text
+LANGUAGE plpgsql STABLE ROWS 10 SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                WHERE renewed_at <= shutdown_until
+                  AND (wait_status & 127 IN (4, 6, 7, 8, 11)) IS NOT TRUE;
+END $$;
+
+-- Whether the end of a wrapper's container would show that this job of it can be requeued.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_is_sole_holder(job_id anyelement, worker text)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT true FROM (SELECT job_id, worker) AS job (id, incarnation));
+END $$;
+
+CREATE OR REPLACE VIEW ql3_queue_river.ql3_river_source AS
+SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
+               THEN ql3_queue_river.ql3_river_silence(incarnation, incarnation_state,
+                                            ql3_queue_river.ql3_river_is_sole_holder(id, incarnation))
+                    || CASE WHEN incarnation IN (SELECT ql3_queue_river.ql3_river_shut_down())
+                            THEN '{"shutdown": true}'::jsonb ELSE '{}' END
+               WHEN incarnation IN (SELECT ql3_queue_river.ql3_river_shut_down()) THEN '{"shutdown": true}'
+          END AS incarnation_silence
+  FROM ql3_queue_river.ql3_river_running_jobs(ql3_queue_river.ql3_river_intact_when_planned())
+ WHERE (SELECT ql3_queue_river.ql3_river_intact(false));
+
+-- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
+-- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+
+-- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  ADD COLUMN IF NOT EXISTS stoppable boolean NOT NULL DEFAULT false;
+
+-- A row is kept for 30 days. It has no job if the worker was stopped for a job of another queue.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_stops (
+  request      uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  incarnation  text COLLATE "C" NOT NULL,
+  job_id       text COLLATE "C",
+  run_id       text,
+  lost_at      timestamptz,
+  grace        interval,
+  automatic    boolean NOT NULL DEFAULT false,
+  requested_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+  expires_at   timestamptz,  -- unless the wrapper has accepted it by then
+  accepted_at  timestamptz,
+  outcome      text CHECK (outcome IN ('cancelled', 'requeued', 'discarded'))
+);
+-- The job has overrun --max-runtime before, and does not run again.
+ALTER TABLE ql3_queue_river.ql3_river_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
+CREATE INDEX IF NOT EXISTS ql3_river_stops_incarnation ON ql3_queue_river.ql3_river_stops (incarnation);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_stops;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_stops
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
+
+-- The source's row for an attempt. All columns are NULL if the attempt has ended. The result type
+-- is not the view's, which would keep a later attach from replacing the view.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_attempt(
+  job_id text, job_run text, job_lost_at timestamptz,
+  OUT listed boolean, OUT holder text, OUT holder_state text, OUT futile boolean)
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  wanted constant ql3_queue_river.ql3_river_source.id%TYPE := $1;  -- of the column's type, so that an index applies
+BEGIN
+  SELECT true, job.incarnation, job.incarnation_state, false
+    INTO listed, holder, holder_state, futile
+    FROM ql3_queue_river.ql3_river_source AS job
+   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+END $$;
+
+-- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
+-- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_stop(tag text, stopping boolean)
+RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+  stop record;
+BEGIN
+  SELECT id, stoppable INTO me FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF NOT FOUND THEN
+    RETURN;
+  ELSIF NOT me.stoppable THEN
+    UPDATE ql3_queue_river.ql3_river_incarnations SET stoppable = true WHERE id = me.id;
+  END IF;
+
+  -- A request that was accepted is checked again if the wrapper never got the reply.
+  FOR stop IN
+    SELECT * FROM ql3_queue_river.ql3_river_stops
+     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+  LOOP
+    IF (ql3_queue_river.ql3_river_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+      UPDATE ql3_queue_river.ql3_river_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
+      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+    ELSE
+      UPDATE ql3_queue_river.ql3_river_stops SET accepted_at = NULL, outcome = 'cancelled'
+       WHERE request = stop.request;
+    END IF;
+  END LOOP;
+
+  -- One worker can serve several queues. Its jobs in this one are not at fault either.
+  IF stopping AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops
+                               WHERE incarnation = me.id AND accepted_at IS NOT NULL) THEN
+    DELETE FROM ql3_queue_river.ql3_river_stops WHERE requested_at < now() - interval '30 days';
+    INSERT INTO ql3_queue_river.ql3_river_stops (incarnation, accepted_at) VALUES (me.id, clock_timestamp());
+  END IF;
+END $$;
+
+-- What a stop means for an attempt whose worker has died.
+-- NULL: no stop concerns it.
+-- named: a request names it, and the death counts as usual.
+-- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
+-- worker for each of its attempts.
+-- spared: its worker was stopped because of another job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_effect_on(
+  worker text, judged_id text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
+                      WHEN bool_or(named AND accepted) THEN 'named'
+                      WHEN bool_or(accepted) THEN 'spared'
+                      WHEN bool_or(named) THEN 'named' END
+            FROM ql3_queue_river.ql3_river_stops,
+                 LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
+                                 accepted_at IS NOT NULL) AS stop (named, accepted)
+           WHERE incarnation = worker);
+END $$;
+
+-- The same for a transition. The source must still list the attempt.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_effect(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  -- A stop precedes the verdict, so this holds for the rest of a batch.
+  IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops AS s
+                   JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = s.incarnation) THEN
+    PERFORM set_config('ql3_preset.worker_0_stops', 'none', true);
+    RETURN NULL;
+  END IF;
+  RETURN ql3_queue_river.ql3_river_stop_effect_on(
+    (ql3_queue_river.ql3_river_stop_attempt(judged_id, judged_run, judged_lost_at)).holder, judged_id,
+    judged_lost_at);
+END $$;
+
+-- Tells "ql3 requeue" what the transition did. Needed only after a stop, or if the job has failed.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_note_outcome(
+  judged_id text, judged_run text, judged_lost_at timestamptz, runs_again boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  result constant text := CASE WHEN runs_again THEN 'requeued' ELSE 'discarded' END;
+  unused constant text := set_config('ql3_transition.outcome', result, true);
+BEGIN
+  IF current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    UPDATE ql3_queue_river.ql3_river_stops SET outcome = result
+     WHERE (job_id, run_id, lost_at) = (judged_id, judged_run, judged_lost_at) AND outcome IS NULL;
+  END IF;
+END $$;
+
+-- The oldest attempts that have overrun --max-runtime, or none while a worker is being stopped.
+-- A slow dependency makes every job overrun, and must not take the whole fleet down at once. So the
+-- next stop also waits for a new worker to start, or else for the limit, or an hour, to pass again.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_overdue() RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  max_runtime constant interval := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
+  cutoff constant timestamptz := clock_timestamp() - max_runtime;
+BEGIN
+  IF max_runtime IS NULL THEN
+    RETURN '[]';
+  END IF;
+  PERFORM FROM ql3_queue_river.ql3_river_stops AS s JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = s.incarnation
+   WHERE s.job_id IS NOT NULL
+     AND CASE WHEN s.accepted_at IS NULL THEN s.outcome IS NULL AND s.expires_at > clock_timestamp()
+              ELSE coalesce(i.ended_at, s.accepted_at + s.grace + i.lease)
+                   + least(max_runtime, '1 hour') > clock_timestamp()
+                   AND (i.ended_at IS NULL OR NOT EXISTS (
+                          SELECT FROM ql3_queue_river.ql3_river_incarnations AS successor
+                           WHERE successor.role = i.role AND successor.started_at > s.accepted_at
+                             AND successor.ended_at IS NULL))
+         END;
+  IF FOUND THEN
+    RETURN '[]';
+  END IF;
+  -- Some queues take the start from the worker's clock, so the worker must be old enough too.
+  RETURN to_jsonb(ARRAY(
+    SELECT jsonb_build_object('id', job.id::text, 'run_id', job.run_id::text, 'lost_at', job.lost_at)
+      FROM ql3_queue_river.ql3_river_source AS job JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = job.incarnation
+     WHERE job.started_at < cutoff AND i.started_at < cutoff
+       AND job.incarnation_state IN ('running', 'child_missing') AND i.stoppable
+       AND NOT (false)
+     ORDER BY job.started_at LIMIT 1000));
+END $$;
+
+-- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_request(
+  wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
+  is_automatic boolean, dry_run boolean)
+RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  attempt record;
+  worker record;
+  others text[];
+  result text;
+  earlier record;
+  is_repeated boolean;
+  stop record;
+  reply jsonb;
+BEGIN
+  IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
+  END IF;
+  -- Supervisors on several hosts must not each choose a worker.
+  IF NOT dry_run THEN
+    LOCK TABLE ql3_queue_river.ql3_river_stops IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+  attempt := ql3_queue_river.ql3_river_stop_attempt(wanted_id, wanted_run, wanted_lost_at);
+  SELECT * INTO worker FROM ql3_queue_river.ql3_river_incarnations WHERE id = attempt.holder;
+  result := CASE WHEN attempt.listed IS NULL THEN 'stale'
+                 WHEN attempt.futile THEN 'shared'
+                 WHEN worker.id IS NULL THEN 'unwrapped'
+                 WHEN attempt.holder_state IN ('exited', 'expired', 'child_exited') THEN 'dead'
+                 WHEN attempt.holder_state NOT IN ('running', 'child_missing') THEN 'lapsed'
+                 WHEN NOT worker.stoppable THEN 'old_wrapper'
+            END;
+  IF result IS NULL AND is_automatic AND NOT ql3_queue_river.ql3_river_stop_overdue() @> jsonb_build_array(
+       jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
+    result := 'stale';
+  END IF;
+  IF result IS NOT NULL THEN
+    RETURN jsonb_build_object('result', result);
+  END IF;
+
+  others := ARRAY(SELECT job.id::text FROM ql3_queue_river.ql3_river_source AS job
+                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
+                   ORDER BY job.started_at, job.id);
+  reply := jsonb_build_object(
+    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
+    'other_jobs', others[:100], 'other_count', cardinality(others)) || jsonb_build_object('others_fail', ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE);
+  IF dry_run THEN
+    RETURN reply;
+  END IF;
+
+  DELETE FROM ql3_queue_river.ql3_river_stops WHERE requested_at < now() - interval '30 days';
+
+  -- The count starts again when an operator retries a job that has failed or was left to them.
+  SELECT s.is_last, s.outcome INTO earlier FROM ql3_queue_river.ql3_river_stops AS s
+   WHERE is_automatic AND s.job_id = wanted_id AND s.automatic AND s.accepted_at IS NOT NULL
+     AND s.lost_at <> wanted_lost_at AND true
+   ORDER BY s.requested_at DESC LIMIT 1;
+  is_repeated := FOUND AND (earlier.outcome IS NULL OR earlier.outcome = 'requeued' AND NOT earlier.is_last);
+  -- River and Solid Queue return a job to the queue on SIGTERM, and ql3 would never get to fail it.
+  IF is_repeated AND earlier.outcome IS NULL THEN
+    grace_period := '0';
+  END IF;
+
+  INSERT INTO ql3_queue_river.ql3_river_stops
+         (incarnation, job_id, run_id, lost_at, grace, automatic, is_last, expires_at)
+  VALUES (worker.id, wanted_id, wanted_run, wanted_lost_at, grace_period, is_automatic, is_repeated,
+          clock_timestamp() + greatest(worker.lease, '30 seconds'))
+  RETURNING request INTO stop;
+  RETURN reply || jsonb_build_object('result', 'requested', 'request', stop.request);
+END $$;
+
+-- How far a request has come. It is one statement, so that a requeue cannot pass for a finished job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_progress(wanted uuid) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (
+    SELECT CASE WHEN s.outcome IS NOT NULL THEN s.outcome
+                WHEN attempt.listed IS NULL AND s.accepted_at IS NULL THEN 'cancelled'
+                WHEN attempt.listed IS NULL THEN 'finished'
+                WHEN i.ended_at IS NOT NULL THEN 'stopped'
+                WHEN s.accepted_at IS NOT NULL THEN 'stopping'
+                WHEN s.expires_at < clock_timestamp() THEN 'expired'
+                ELSE 'requested'
+           END
+      FROM ql3_queue_river.ql3_river_stops AS s
+      LEFT JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = s.incarnation,
+           ql3_queue_river.ql3_river_stop_attempt(s.job_id, s.run_id, s.lost_at) AS attempt
+     WHERE s.request = wanted);
+END $$;
+
+-- The extension and "ql3 watch" find this function by the transition's name, and call it as its
+-- owner. They check privileges, pauses and parked jobs, and write the audit event.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_requeue_stop(call jsonb) RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  CASE call ->> 'action'
+    WHEN 'overdue' THEN
+      PERFORM ql3_queue_river.ql3_river_prune();  -- supervisors ask this every few seconds
+      RETURN ql3_queue_river.ql3_river_stop_overdue();
+    WHEN 'progress' THEN
+      RETURN jsonb_build_object('result', ql3_queue_river.ql3_river_stop_progress((call ->> 'request')::uuid));
+    WHEN 'check', 'request', 'automatic' THEN
+      -- pg-boss fails its running jobs 30 seconds after SIGTERM, and charges each an attempt.
+      RETURN ql3_queue_river.ql3_river_stop_request(
+        call ->> 'id', call ->> 'run_id', (call ->> 'lost_at')::timestamptz,
+        coalesce((call ->> 'grace')::interval, '25 seconds'),
+        call ->> 'action' = 'automatic', call ->> 'action' = 'check');
+  END CASE;
+END $$;
+
+-- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over.
+-- Every source uses this frame. Its preset supplies lock_attempt and change_job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_requeue(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp  AS $$
+#variable_conflict use_column
+DECLARE
+  is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
+  -- Locking the attempt may set these.
+  job_key text := judged_id;          -- where several jobs can have one ID, what tells them apart
+  is_last_attempt boolean := false;   -- by the queue's own limit
+  is_new_job boolean := false;        -- earlier deaths under this key were those of another job
+  may_be_spared boolean := true;      -- a stop that was meant for another job costs it no attempt
+  may_spare_deploy boolean := true;   -- it permits a second attempt, and can be given one back
+  -- Changing the job reads the first two, and sets the third.
+  stop text;                          -- see stop_effect_on; or 'shutdown'
+  death ql3_queue_river.ql3_river_deaths;
+  fate text;                          -- requeued, delayed, failed or cancelled
+  unused text;                        -- an assignment is far cheaper than PERFORM
+  queue constant text := 'default';  -- for a table without this column
+  channel constant text := (parse_ident('public.river_job'))[1] || '.river_insert';
+  job record;
+BEGIN
+  -- 1. A presumption may have been revoked since the verdict.
+  IF is_presumed THEN
+    IF NOT ql3_queue_river.ql3_river_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+      RETURN false;
+    END IF;
+  END IF;
+
+  -- 2. Lock the job, and return false unless it is still in the attempt that was checked.
+  SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer,
+         scheduled_at::timestamptz, finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
+    INTO job
+    FROM public.river_job
+   WHERE id = judged_id::bigint AND state = 'running'
+     AND attempt = judged_run::integer AND attempted_at = judged_lost_at
+     FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  is_last_attempt := job.attempt >= job.max_attempts;
+  may_spare_deploy := job.max_attempts > 1;
+
+  -- 3. Count the death. Without a recent stop, only the first job of a batch looks for one.
+  IF current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    stop := ql3_queue_river.ql3_river_stop_effect(judged_id, judged_run, judged_lost_at);
+    IF stop = 'spared' AND NOT may_be_spared THEN
+      stop := 'named';
+    END IF;
+  END IF;
+  IF stop IS NULL AND evidence -> 'shutdown' = 'true' THEN
+    stop := CASE WHEN ql3_queue_river.ql3_river_excuses_shutdown(job_key, is_new_job) THEN 'shutdown' END;
+  END IF;
+  IF stop = 'shutdown' THEN
+    death := ql3_queue_river.ql3_river_count_shutdown(job_key, is_last_attempt, may_be_spared AND may_spare_deploy,
+                                            is_new_job);
+  ELSE
+    death := ql3_queue_river.ql3_river_count_death(job_key, is_last_attempt, stop, is_new_job);
+  END IF;
+
+  -- 4. Keep a worker that may be alive from changing the job later, and requeue or fail the job.
+  -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
+  unused := set_config('ql3_transition.is_running', 'on', true);
+  IF true AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
+    PERFORM ql3_queue_river.ql3_river_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+  END IF;
+  -- River's backoff grows with the number of errors, so a spared job gets none.
+  IF death.deaths = 0 AND NOT death.failed THEN
+    UPDATE public.river_job SET max_attempts = max_attempts + 1 WHERE id = job.id AND max_attempts < 32767;
+  ELSE
+    job.errors := array_append(job.errors, jsonb_build_object(
+      'at', now(), 'attempt', job.attempt, 'error', 'worker died', 'trace', evidence::text));
+    job.metadata := job.metadata
+      || CASE WHEN jsonb_typeof(job.metadata -> 'river:rescue_count') = 'number'
+              THEN jsonb_build_object('river:rescue_count',
+                                      (job.metadata ->> 'river:rescue_count')::numeric + 1)
+              ELSE '{"river:rescue_count": 1}'
+         END;
+  END IF;
+
+  IF job.metadata ->> 'cancel_attempted_at' IS NOT NULL THEN
+    job.state := 'cancelled';
+    job.finalized_at := now();
+  ELSIF death.failed THEN
+    job.state := 'discarded';
+    job.finalized_at := now();
+  ELSIF death.deaths <= 1 THEN
+    job.state := 'available';
+    job.scheduled_at := now();
+    -- PostgreSQL rejects a longer channel name, so River cannot be listening on one.
+    IF octet_length(channel) < 64 THEN
+      PERFORM pg_notify(channel, format('{"queue": %s}', to_json(job.queue)));
+    END IF;
+  ELSE
+    job.state := 'retryable';
+    job.scheduled_at := now() + least(cardinality(job.errors), 300) ^ 4
+                                * (0.9 + 0.2 * random()) * interval '1 second';
+  END IF;
+
+  UPDATE public.river_job
+     SET state = CASE WHEN job.state = 'cancelled' THEN 'cancelled'
+                      WHEN job.state = 'discarded' THEN 'discarded'
+                      WHEN job.state = 'available' THEN 'available'
+                      WHEN job.state = 'retryable' THEN 'retryable'
+                      ELSE state  -- gives the labels the column's type
+                 END,
+         scheduled_at = job.scheduled_at,
+         finalized_at = job.finalized_at,
+         errors = job.errors,
+         metadata = job.metadata
+   WHERE id = job.id;
+  fate := CASE job.state
+            WHEN 'available' THEN 'requeued'
+            WHEN 'retryable' THEN 'delayed'
+            WHEN 'cancelled' THEN 'cancelled'
+            ELSE 'failed' END;
+
+  -- 5. A wrapper that was presumed dead must now kill its worker.
+  IF is_presumed THEN
+    PERFORM ql3_queue_river.ql3_river_presumption_used();
+  END IF;
+
+  -- 6. Report the outcome to "ql3 requeue" and to the supervisor's log. Each notice costs a system
+  -- call on both sides, so one notice covers all the requeued jobs of a batch.
+  IF fate IN ('failed', 'cancelled') THEN
+    -- "ql3 explain" reads this. The queue's own rules can end a job that its deaths would not.
+    INSERT INTO ql3_queue_river.ql3_river_deaths VALUES (job_key, 0, true, now())
+        ON CONFLICT (job_id) DO UPDATE SET failed = true;
+  END IF;
+  IF fate IN ('failed', 'cancelled')
+     OR current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    PERFORM ql3_queue_river.ql3_river_note_outcome(judged_id, judged_run, judged_lost_at,
+                                         fate IN ('requeued', 'delayed'));
+  END IF;
+  IF fate <> 'requeued' THEN
+    RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
+  ELSIF current_setting('ql3_preset.worker_0_reported', true) IS DISTINCT FROM 'on' THEN
+    PERFORM set_config('ql3_preset.worker_0_reported', 'on', true);
+    RAISE INFO 'kind %: requeued', '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+  END IF;
+  RETURN true;
+END $$;
+
+-- The names that the manual documents, in the queue's schema. Recovery works without them.
+--
+-- A function in a view runs with the reader's privileges. So that SELECT on the alias is enough,
+-- it calls a definer function, with a key that only the view can read.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_alias_key (key uuid PRIMARY KEY);
+INSERT INTO ql3_queue_river.ql3_river_alias_key
+SELECT gen_random_uuid() WHERE NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_alias_key);
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_alias_rows(given uuid) RETURNS SETOF ql3_queue_river.ql3_river_source
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+BEGIN
+  IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_alias_key WHERE key = given) THEN
+    RAISE insufficient_privilege USING MESSAGE = 'only the view ql3_river may call this function';
+  END IF;
+  RETURN QUERY SELECT * FROM ql3_queue_river.ql3_river_source;
+END $$;
+
+DO $$
+DECLARE
+  definition constant text := $view$
+    CREATE OR REPLACE VIEW %s AS SELECT %s
+      FROM %s((SELECT key FROM %s LIMIT 1))$view$;
+  columns text := '*';
+BEGIN
+  -- Revisions 1 and 2 exposed the queue's own types, which blocks a migration of those types. They
+  -- stay only if the application has built on the view.
+  BEGIN
+    DROP VIEW IF EXISTS public.ql3_river;
+  EXCEPTION WHEN dependent_objects_still_exist THEN
+    SELECT string_agg(
+             CASE WHEN old.attname IS NULL THEN quote_ident(new.attname)
+                  ELSE format('%I::%s %s AS %1$I', new.attname,
+                              format_type(old.atttypid, old.atttypmod),
+                              'COLLATE ' || nullif(old.attcollation, 0)::regcollation)
+             END, ', ' ORDER BY new.attnum)
+      INTO columns
+      FROM pg_attribute AS new
+      LEFT JOIN pg_attribute AS old
+             ON old.attrelid = 'public.ql3_river'::regclass AND old.attname = new.attname
+     WHERE new.attrelid = 'ql3_queue_river.ql3_river_source'::regclass;
+  END;
+  EXECUTE format(definition, 'public.ql3_river', columns, 'ql3_queue_river.ql3_river_alias_rows',
+                 'ql3_queue_river.ql3_river_alias_key');
+END $$;
+
+CREATE OR REPLACE FUNCTION public.ql3_river_put_back(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ql3_queue_river.ql3_river_requeue(judged_id, judged_run, judged_lost_at, verdict, evidence);
+END $$;
+
+-- The CLI reads the revision and the settings from these comments. Release 1.1.0 reads the alias's.
+DO $$
+DECLARE
+  settings constant jsonb := '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb || jsonb_build_object('schema', (parse_ident('public.river_job'))[1]::name);
+  function text;
+BEGIN
+  FOREACH function IN ARRAY ARRAY['ql3_queue_river.ql3_river_requeue', 'public.ql3_river_put_back'] LOOP
+    EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L',
+                   function, settings);
+  END LOOP;
+END $$;
+
+-- Drops what earlier revisions left, and sets the privileges. Default privileges open nothing.
+DO $$
+BEGIN
+  PERFORM set_config('ql3_preset.job_tables', ARRAY['public.river_job'::regclass::oid]::text, true),
+          set_config('ql3_preset.lost_a_reader', '', true),
+          set_config('ql3_preset.own_tables', array_agg(oid ORDER BY name)::text, true)
+     FROM (
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'river_job' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['ql3_queue_river'::name, (parse_ident('public.river_job'))[1]::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_river'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+          ) AS own
+    WHERE type = 'TABLE' AND place = 'ql3_queue_river'::name AND name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[]);
+END $$;
+
+-- On a subscriber, ql3's tables have rows of their own, from the setup or from an earlier time as
+-- the publisher. A duplicate key would stop all replication, so the publisher's row replaces them.
+-- "ql3 watch" runs this for its own tables. See readers.sql for the setting own_tables.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_replicated() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  -- A client can set session_replication_role too. Its ON CONFLICT must still find the row.
+  IF current_query() IS NULL THEN
+    EXECUTE format('DELETE FROM %s WHERE %s', TG_RELID::regclass, TG_ARGV[0]) USING NEW;
+  END IF;
+  RETURN NEW;
+END $$;
+
+DO $$
+DECLARE
+  own record;
+BEGIN
+  FOR own IN
+    SELECT c.oid::regclass AS name, bool_or(i.indisprimary) OR c.relreplident = 'f' AS has_identity,
+           string_agg(k.is_same || coalesce(' AND ' || pg_get_expr(i.indpred, c.oid), ''), ' OR '
+                      ORDER BY k.is_same) AS conflicts
+      FROM pg_class AS c
+      LEFT JOIN pg_index AS i ON i.indrelid = c.oid AND i.indisunique AND i.indexprs IS NULL
+     CROSS JOIN LATERAL (SELECT string_agg(format('%I = $1.%1$I', attname), ' AND ' ORDER BY attnum)
+                           FROM pg_attribute
+                          WHERE attrelid = c.oid AND attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+                        ) AS k (is_same)
+     WHERE c.oid = ANY (current_setting('ql3_preset.own_tables')::oid[])
+       AND c.relpersistence = 'p'  -- no publication includes an unlogged table
+     GROUP BY c.oid, c.relreplident
+  LOOP
+    -- Without a replica identity, a published table rejects UPDATE and DELETE.
+    IF own.has_identity IS NOT TRUE THEN
+      EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', own.name);
+    END IF;
+    CONTINUE WHEN own.conflicts IS NULL OR EXISTS (
+      SELECT FROM pg_trigger
+       WHERE tgrelid = own.name AND tgname = 'ql3_replicated' AND tgenabled = 'R'
+         AND tgargs = convert_to(own.conflicts, getdatabaseencoding()) || decode('00', 'hex'));
+    EXECUTE format('DROP TRIGGER IF EXISTS ql3_replicated ON %1$s;'
+                   'CREATE TRIGGER ql3_replicated BEFORE INSERT ON %1$s'
+                   '  FOR EACH ROW EXECUTE FUNCTION %2$I.ql3_river_replicated(%3$L);'
+                   'ALTER TABLE %1$s ENABLE REPLICA TRIGGER ql3_replicated',
+                   own.name, 'ql3_queue_river'::name, own.conflicts);
+  END LOOP;
+END $$;
+
+DO $$
+DECLARE
+  jobs record;
+  object record;
+  workers text;
+  statement text;
+  leftovers text[] := '{}';
+BEGIN
+  -- The roles that may be workers. That is any role, now or later, unless row security protects
+  -- the job table: an API role then has table privileges without being a worker.
+  SELECT oid, relowner, relrowsecurity INTO jobs FROM pg_class WHERE oid = 'public.river_job'::regclass;
+  IF NOT jobs.relrowsecurity
+     OR EXISTS (SELECT FROM pg_policy
+                 WHERE polrelid = jobs.oid AND polpermissive AND polcmd <> 'r'
+                   AND 0 = ANY (polroles)) THEN
+    workers := 'PUBLIC';
+  ELSE
+    SELECT string_agg(quote_ident(rolname), ', ') INTO workers
+      FROM pg_roles AS r
+     WHERE r.oid = jobs.relowner
+        OR NOT rolsuper AND rolbypassrls AND has_table_privilege(r.oid, jobs.oid, 'INSERT, UPDATE')
+        OR EXISTS (SELECT FROM pg_policy
+                    WHERE polrelid = jobs.oid AND polpermissive AND polcmd <> 'r'
+                      AND r.oid = ANY (polroles));
+  END IF;
+  IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name THEN
+    REVOKE ALL ON SCHEMA ql3_queue_river FROM PUBLIC;
+  END IF;
+
+  FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'river_job' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = (parse_ident('public.river_job'))[1]::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['ql3_queue_river'::name, (parse_ident('public.river_job'))[1]::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_river'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+  LOOP
+    IF object.name = ANY ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[])
+       OR object.place <> 'ql3_queue_river'::name AND (
+            object.place <> (parse_ident('public.river_job'))[1]::name OR object.type = 'TABLE'
+            OR starts_with(object.name, 'ql3_river_')
+               AND object.name NOT IN ('ql3_river_put_back', 'ql3_river_started')) THEN
+      leftovers := leftovers || object.drop_statement;
+      CONTINUE;
+    END IF;
+    CONTINUE WHEN object.type = 'INDEX';
+
+    FOR statement IN
+      WITH subject (name) AS (SELECT replace(object.type, 'VIEW', 'TABLE') || ' ' || object.identity)
+      SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', subject.name,
+                             coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        FROM subject, aclexplode(object.acl)
+       WHERE grantee <> object.owner
+      UNION ALL
+      -- No grant lets one role write the leases of another.
+      SELECT format('GRANT %s ON %s TO %s %s', kept.privilege, subject.name,
+                    coalesce(nullif(kept.grantee, 0)::regrole::text, 'PUBLIC'),
+                    CASE WHEN kept.grantable THEN 'WITH GRANT OPTION' END)
+        FROM subject, jsonb_to_recordset(current_setting('ql3_preset.grants')::jsonb)
+                      AS kept (name name, privilege text, grantee oid, grantable boolean)
+       WHERE kept.name = object.name
+         AND (object.name <> 'ql3_river_incarnations' OR kept.privilege = 'SELECT')
+      UNION ALL
+      SELECT format('GRANT EXECUTE ON %s TO PUBLIC', subject.name) FROM subject
+       WHERE object.name = 'ql3_river_alias_rows'
+      UNION ALL
+      SELECT format('GRANT EXECUTE ON %s TO %s', subject.name, workers) FROM subject
+       WHERE object.type = 'FUNCTION' AND NOT object.is_trigger
+         AND starts_with(object.name, 'ql3_river_incarnation')
+    LOOP
+      EXECUTE statement;
+    END LOOP;
+  END LOOP;
+
+  FOREACH statement IN ARRAY leftovers LOOP
+    EXECUTE statement;
+  END LOOP;
+  PERFORM set_config('ql3_preset.workers', workers, true);
+END $$;
+
+-- pg_dump fails at the first table or sequence that it cannot read. So a role that may read every
+-- row of the job tables may read ql3's tables too. "ql3 watch" runs this for its own tables.
+--
+-- The caller has revoked default privileges, and has put these arrays of OIDs into settings:
+-- job_tables (or views on them), own_tables, and old_tables, which existed before this transaction.
+DO $$
+DECLARE
+  own_tables constant regclass[] := current_setting('ql3_preset.own_tables')::oid[];
+  old_tables constant regclass[] := ARRAY(
+    SELECT oid FROM pg_class
+     WHERE oid = ANY (own_tables) AND oid = ANY (current_setting('ql3_preset.old_tables')::oid[]));
+  job_tables constant oid[] := ARRAY(
+    WITH RECURSIVE used (oid) AS (
+      SELECT unnest(current_setting('ql3_preset.job_tables')::oid[])
+       UNION
+      SELECT d.refobjid FROM used
+        JOIN pg_rewrite AS r ON r.ev_class = used.oid AND r.ev_type = '1'
+        JOIN pg_depend AS d ON (d.classid, d.objid) = (r.tableoid, r.oid)
+       WHERE d.refclassid = 'pg_class'::regclass)
+    SELECT oid FROM used JOIN pg_class USING (oid)
+     WHERE relkind IN ('r', 'p') AND NOT starts_with(relname, 'ql3_'));
+  -- Its comment lists the roles of this rule, whose grants would otherwise pass for explicit ones.
+  keeper constant regprocedure := format('%I.ql3_river_replicated()', 'ql3_queue_river'::name);
+  former constant name[] := substring(obj_description(keeper, 'pg_proc') FROM '^ql3 readers (.*)');
+  readers name[];
+  reader record;
+  sequence record;
+BEGIN
+  WITH qualified AS MATERIALIZED (
+    SELECT r.oid, r.name
+      FROM (SELECT oid, rolname, rolbypassrls FROM pg_roles WHERE NOT rolsuper
+            UNION ALL SELECT 0, 'public', false) AS r (oid, name, bypasses)
+     WHERE job_tables <> '{}' AND NOT EXISTS (
+             SELECT FROM pg_class AS jobs
+              CROSS JOIN LATERAL (
+                      -- The API roles of Supabase have table privileges, but see only some rows.
+                      SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true'
+                                     AND EXISTS (SELECT FROM unnest(polroles) AS named
+                                                  WHERE named = 0 OR pg_has_role(nullif(r.oid, 0), named, 'USAGE')))
+                             AND bool_and(polpermissive)
+                        FROM pg_policy WHERE polrelid = jobs.oid AND polcmd IN ('r', '*')
+                    ) AS policies (show_all)
+              WHERE jobs.oid = ANY (job_tables)
+                AND (has_table_privilege(r.name, jobs.oid, 'SELECT')
+                     AND has_schema_privilege(r.name, relnamespace, 'USAGE')
+                     AND (NOT relrowsecurity OR r.bypasses OR policies.show_all)) IS NOT TRUE))
+  -- A grant keeps its role from being dropped, so none goes to a role that inherits the access.
+  SELECT coalesce(array_agg(q.name ORDER BY q.name), '{}') INTO readers
+    FROM qualified AS q
+   WHERE q.name NOT IN ('pg_read_all_data', current_user)
+     AND (q.oid = 0 OR NOT EXISTS (SELECT FROM qualified WHERE oid = 0)
+                       AND NOT pg_has_role(nullif(q.oid, 0), current_user, 'USAGE')
+                       AND NOT EXISTS (
+                             SELECT FROM pg_auth_members AS m JOIN qualified AS parent ON parent.oid = m.roleid
+                              WHERE m.member = q.oid AND pg_has_role(m.member, m.roleid, 'USAGE')));
+
+  FOR reader IN
+    SELECT name FROM unnest(former) AS name
+     WHERE name <> ALL (readers) AND (name = 'public' OR name IN (SELECT rolname FROM pg_roles))
+  LOOP
+    EXECUTE format('REVOKE SELECT ON %s FROM %I CASCADE', array_to_string(own_tables, ', '), reader.name);
+    IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name THEN
+      EXECUTE format('REVOKE USAGE ON SCHEMA %I FROM %I', 'ql3_queue_river'::name, reader.name);
+    END IF;
+    PERFORM set_config('ql3_preset.lost_a_reader', 'on', true);
+  END LOOP;
+
+  -- A role with explicit grants on all the earlier tables keeps its dump through an upgrade.
+  FOR reader IN
+    SELECT unnest(readers) AS name
+     UNION
+    SELECT CASE a.grantee WHEN 0 THEN 'public' ELSE pg_get_userbyid(a.grantee) END
+      FROM pg_class AS c, aclexplode(c.relacl) AS a
+     WHERE c.oid = ANY (old_tables) AND a.privilege_type = 'SELECT' AND a.grantee <> c.relowner
+     GROUP BY a.grantee HAVING count(DISTINCT c.oid) = greatest(cardinality(old_tables), 2)
+  LOOP
+    EXECUTE format('GRANT SELECT ON %s TO %I', array_to_string(own_tables, ', '), reader.name);
+    IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name THEN
+      EXECUTE format('GRANT USAGE ON SCHEMA %I TO %I', 'ql3_queue_river'::name, reader.name);
+    END IF;
+  END LOOP;
+
+  -- A sequence has the readers of its table, and no writer but the owner.
+  FOR sequence IN
+    SELECT s.oid::regclass AS name, s.relowner AS owner, s.relacl AS acl, t.relacl AS table_acl
+      FROM pg_depend AS d
+      JOIN pg_class AS s ON (s.tableoid, s.oid, s.relkind) = (d.classid, d.objid, 'S')
+      JOIN pg_class AS t ON (t.tableoid, t.oid) = (d.refclassid, d.refobjid)
+     WHERE t.oid = ANY (own_tables)
+  LOOP
+    FOR reader IN
+      SELECT 'REVOKE ALL ON SEQUENCE %s FROM %s CASCADE' AS command, grantee FROM aclexplode(sequence.acl)
+       UNION
+      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', grantee FROM aclexplode(sequence.table_acl)
+       WHERE privilege_type = 'SELECT'
+       ORDER BY command DESC
+    LOOP
+      CONTINUE WHEN reader.grantee = sequence.owner;
+      EXECUTE format(reader.command, sequence.name,
+                     coalesce(nullif(reader.grantee, 0)::regrole::text, 'PUBLIC'));
+    END LOOP;
+  END LOOP;
+  EXECUTE format('COMMENT ON FUNCTION %s IS %L', keeper, 'ql3 readers ' || readers::text);
+END $$;
+
+DO $$
+DECLARE
+  alias_key constant regclass := to_regclass(format('%I.ql3_river_alias_key', 'ql3_queue_river'::name));
+BEGIN
+  IF 'ql3_queue_river'::name <> (parse_ident('public.river_job'))[1]::name THEN
+    EXECUTE format('GRANT USAGE ON SCHEMA %I TO %s', 'ql3_queue_river'::name, current_setting('ql3_preset.workers'));
+  END IF;
+  -- A former reader may have noted the key with which the alias view reads the running jobs.
+  IF current_setting('ql3_preset.lost_a_reader') = 'on' AND alias_key IS NOT NULL THEN
+    EXECUTE format('UPDATE %s SET key = gen_random_uuid()', alias_key);
+  END IF;
+END $$;
+$preset$; END $run$;
+
+DO $$
+DECLARE
+  used constant float8 := extract(epoch FROM clock_timestamp())
+                          - nullif(current_setting('ql3_preset.locked_at'), '')::float8;
+BEGIN
+  PERFORM set_config('statement_timeout',
+                     greatest(1, 800 - coalesce(used, 0) * 1000)::integer::text, true);
+END $$;
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = (parse_ident('public.river_job'))[1]::name AND relname = 'river_job'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+LOCK TABLE public.river_job IN SHARE ROW EXCLUSIVE MODE;
+DROP TRIGGER IF EXISTS ql3_taken ON public.river_job;
+DROP TRIGGER IF EXISTS ql3_truncated ON public.river_job;
+DROP TRIGGER IF EXISTS ql3_fence ON public.river_job;
+CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON public.river_job
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_truncated();
+DO $fence$
+BEGIN
+  IF true THEN
+    CREATE TRIGGER ql3_fence AFTER DELETE ON public.river_job FOR EACH ROW WHEN (pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%') EXECUTE FUNCTION ql3_queue_river.ql3_river_fence();
+
+  END IF;
+END $fence$;
+CREATE TRIGGER ql3_taken AFTER UPDATE ON public.river_job
+  FOR EACH ROW WHEN (current_setting('application_name') LIKE 'ql3:%'
+        OR concat(current_setting('ql3_preset.worker_0_names', true)) = '')
+  EXECUTE FUNCTION ql3_queue_river.ql3_river_taken();
+
+-- Finds the index that was built concurrently, or adopts those of the partitions.
+CREATE INDEX IF NOT EXISTS ql3_river_started ON public.river_job
+  (state, attempted_at, id) WHERE attempted_at IS NOT NULL AND finalized_at IS NULL;
+$preset$; END $run$;
+COMMIT;

@@ -1,0 +1,4090 @@
+-- ql3 preset for a job table, revision 5
+--
+-- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
+-- Limitation: a job that is handed to another process without a write to its row can be requeued
+-- while it runs, because ql3 sees only the process that marked it as running. If your jobs are
+-- handed on, let the executor write a column, and add it to --running: AND worker_id IS NOT NULL.
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
+SET LOCAL lock_timeout = '3s';
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = 'public'::name AND relname = 'jobs'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+DO $$
+DECLARE
+  jobs constant regclass := '"public"."jobs"';
+BEGIN
+  IF EXISTS (SELECT FROM pg_inherits JOIN pg_class AS child ON child.oid = inhrelid
+              WHERE inhparent = jobs AND NOT child.relispartition) THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('other tables inherit from %s, and its key does not cover them', jobs),
+      HINT = 'Attach each of those tables, or use declarative partitioning.';
+  END IF;
+  IF EXISTS (SELECT FROM pg_trigger JOIN pg_proc AS f ON f.oid = tgfoid
+              WHERE tgrelid IN (SELECT jobs UNION SELECT relid FROM pg_partition_tree(jobs))
+                AND tgname = 'ql3_taken' AND f.proname <> 'ql3_jobs_taken') THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('%s already has a trigger ql3_taken, of another source', jobs),
+      HINT = 'Detach that source first. A table can be attached only once.';
+  END IF;
+END $$;
+DO $$
+BEGIN
+  IF to_regclass('pg_dist_partition') IS NULL THEN
+    RETURN;
+  END IF;
+  -- A trigger on a worker node sees Citus's session. A table that has a foreign key to a reference
+  -- table stays on the coordinator, but Citus cannot join it with the trigger's records.
+  IF EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = '"public"."jobs"'::regclass) THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('ql3''s triggers do not work on %s, because Citus manages it', '"public"."jobs"'::regclass),
+      HINT = 'Have each worker write QL3_WORKER into a column, and add --worker COLUMN --started COLUMN.';
+  END IF;
+END $$;
+DO $$
+DECLARE
+  missing constant text := (
+    -- The required columns that the queue's tables lack, or have with another type.
+    SELECT string_agg(replace(replace(wanted, ':', ' of type '), '|', ' or '), ', ')
+      FROM unnest('{}'::text[]) AS wanted
+     WHERE NOT EXISTS (
+             SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+              WHERE a.attrelid = (
+                      SELECT oid FROM pg_class
+                       WHERE relname = split_part(wanted, '.', 1)::name AND relkind IN ('r', 'p')
+                         AND relnamespace = (SELECT oid FROM pg_namespace
+                                              WHERE nspname = 'public'::name))
+                AND a.attname = split_part(split_part(wanted, ':', 1), '.', 2)::name
+                AND coalesce(nullif(t.typbasetype, 0), t.oid) = ANY (
+                      CASE split_part(wanted, ':', 2)
+                        WHEN '' THEN ARRAY[t.typbasetype, t.oid]
+                        WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
+                        WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
+                        WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
+                        ELSE ARRAY(SELECT to_regtype(name)::oid
+                                     FROM unnest(string_to_array(split_part(wanted, ':', 2), '|')) AS name)
+                      END)
+             OFFSET 0)
+  );
+BEGIN
+  IF missing IS NOT NULL THEN
+    RAISE 'this is not a release that this preset knows (a job table)'
+      USING DETAIL = format('Missing columns: %s.', missing);
+  END IF;
+END $$;
+-- A subscriber stops at the first change to a table that it lacks.
+DO $$
+DECLARE
+  publication name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
+BEGIN
+  IF publication IS NULL AND to_regclass('pg_publication_namespace') IS NOT NULL THEN
+    SELECT p.pubname INTO publication
+      FROM pg_publication AS p
+      JOIN pg_publication_namespace AS s ON s.pnpubid = p.oid
+      JOIN pg_namespace AS n ON n.oid = s.pnnspid
+     WHERE n.nspname = 'ql3_queue_jobs'::name;
+  END IF;
+  IF publication IS NOT NULL THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('publication %I would include ql3''s tables', publication),
+      DETAIL = 'A subscriber that lacks these tables stops replicating.',
+      HINT = 'Limit the publication to the application''s tables. Or run the same command on each '
+             'subscriber first, and then repeat it here with --allow-published.';
+  END IF;
+END $$;
+$preset$; END $run$;
+COMMIT;
+
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
+
+-- This lock blocks no reads or writes. The wait is long enough to make autovacuum yield.
+SET LOCAL lock_timeout = '3s';
+LOCK TABLE "public"."jobs" IN SHARE UPDATE EXCLUSIVE MODE;
+
+-- Writes are blocked for at most 800 ms. A first attach blocks them only to create the triggers.
+-- Repeat the transaction if it times out.
+SET LOCAL lock_timeout = '200ms';
+DO $$ BEGIN
+  PERFORM set_config('ql3_preset.locked_at', '', true);
+  IF EXISTS (SELECT FROM pg_trigger
+              WHERE tgrelid = '"public"."jobs"'::regclass AND starts_with(tgname, 'ql3_'))
+     OR EXISTS (SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
+                 WHERE relname = 'ql3_jobs_incarnations' AND nspname = ANY (ARRAY['public'::name, 'ql3_queue_jobs'::name]))
+     OR 0 > 0 THEN
+    PERFORM set_config('statement_timeout', '800', true),
+            set_config('ql3_preset.locked_at', extract(epoch FROM clock_timestamp())::text, true);
+  END IF;
+END $$;
+-- Creates ql3's schema, and follows a change of the job table's owner. This needs the privileges
+-- of the caller, and runs no code of the owner.
+DO $$
+DECLARE
+  owner constant name := (SELECT pg_get_userbyid(relowner) FROM pg_class
+                           WHERE oid = '"public"."jobs"'::regclass);
+  home record;
+  object record;
+  statement text;
+BEGIN
+  IF 'ql3_queue_jobs'::name <> 'public'::name THEN
+    SELECT pg_get_userbyid(nspowner) AS owner INTO home
+      FROM pg_namespace WHERE nspname = 'ql3_queue_jobs'::name;
+    IF NOT FOUND THEN
+      EXECUTE format('CREATE SCHEMA %I AUTHORIZATION %I', 'ql3_queue_jobs'::name, owner);
+      -- Undo default privileges.
+      FOR statement IN
+        SELECT DISTINCT format('REVOKE ALL ON SCHEMA %I FROM %s', nspname,
+                               coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+          FROM pg_namespace, aclexplode(nspacl)
+         WHERE nspname = 'ql3_queue_jobs'::name AND grantee <> nspowner
+      LOOP
+        EXECUTE statement;
+      END LOOP;
+    ELSIF home.owner NOT IN (owner, ''::name) THEN
+      RAISE 'schema % belongs to another role', 'ql3_queue_jobs'::name
+        USING HINT = format('Drop it, or change its owner to %I.', owner);
+    END IF;
+  END IF;
+
+  BEGIN
+    IF 'ql3_queue_jobs'::name <> 'public'::name AND NOT EXISTS (
+         SELECT FROM pg_namespace
+          WHERE nspname = 'ql3_queue_jobs'::name AND pg_get_userbyid(nspowner) = owner) THEN
+      EXECUTE format('ALTER SCHEMA %I OWNER TO %I', 'ql3_queue_jobs'::name, owner);
+    END IF;
+    FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'jobs' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = 'public'::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['public'::name, 'ql3_queue_jobs'::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_jobs'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+    LOOP
+      CONTINUE WHEN pg_get_userbyid(object.owner) = owner OR object.type = 'INDEX';
+      EXECUTE format('ALTER %s %s OWNER TO %I', object.type, object.identity, owner);
+    END LOOP;
+  EXCEPTION WHEN insufficient_privilege THEN
+    RAISE insufficient_privilege USING
+      MESSAGE = format('cannot transfer ql3''s objects to role %I, which owns the job table', owner),
+      DETAIL = SQLERRM,
+      HINT = 'Repeat the command as a superuser or as a member of both roles, or use REASSIGN OWNED.';
+  END;
+END $$;
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = 'public'::name AND relname = 'jobs'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+DO $$ BEGIN
+  IF current_setting('ql3_preset.locked_at') <> '' THEN
+    LOCK TABLE "public"."jobs" IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+END $$;
+
+-- Gathers the objects of an earlier attach where this one expects them. It notes them and their
+-- grants for close.sql, and the former trigger's state (tgenabled, or empty) for the preset.
+DO $$
+DECLARE
+  object record;
+  target name;
+  grants jsonb := '[]';
+  tables oid[] := '{}';
+  trigger record;
+BEGIN
+  PERFORM set_config('ql3_preset.trigger_state', '', true);
+  FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'jobs' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = 'public'::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['public'::name, 'ql3_queue_jobs'::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_jobs'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+  LOOP
+    -- Revisions 1 and 2 left default privileges in place. Those are not kept.
+    grants := grants || to_jsonb(ARRAY(
+      SELECT jsonb_build_object('name', object.name, 'privilege', a.privilege_type,
+                                'grantee', a.grantee, 'grantable', a.is_grantable)
+        FROM aclexplode(object.acl) AS a
+       WHERE a.grantee <> object.owner AND (a.grantee <> 0 OR object.type <> 'FUNCTION')
+         AND (0 >= 3 OR NOT EXISTS (
+                SELECT FROM pg_default_acl AS d, aclexplode(d.defaclacl) AS given
+                 WHERE d.defaclrole = object.owner AND d.defaclnamespace IN (0, object.namespace)
+                   AND given.grantee = a.grantee AND given.privilege_type = a.privilege_type))));
+
+    IF object.type = 'TABLE' THEN
+      tables := tables || object.oid;
+    END IF;
+    IF object.type <> 'INDEX' THEN
+      EXECUTE format('GRANT ALL ON %s %s TO CURRENT_USER', replace(object.type, 'VIEW', 'TABLE'),
+                     object.identity);
+    END IF;
+
+    -- A trigger may be on a table that has since been renamed or replaced.
+    FOR trigger IN
+      SELECT tgname, tgrelid::regclass, tgenabled FROM pg_trigger
+       WHERE object.is_trigger AND tgfoid = object.oid AND tgparentid = 0
+         AND tgname IN ('ql3_taken', 'ql3_truncated', 'ql3_inserted', 'ql3_written', 'ql3_deleting',
+                        'ql3_deleted', 'ql3_fence')
+    LOOP
+      IF trigger.tgrelid = '"public"."jobs"'::regclass AND trigger.tgname = 'ql3_taken' THEN
+        PERFORM set_config('ql3_preset.trigger_state', trigger.tgenabled::text, true);
+      END IF;
+      EXECUTE format('DROP TRIGGER %I ON %s', trigger.tgname, trigger.tgrelid);
+    END LOOP;
+
+    target := CASE WHEN object.name IN ('', '') THEN 'public'::name
+                   ELSE 'ql3_queue_jobs'::name END;
+    IF object.type = 'INDEX' THEN
+      CONTINUE WHEN EXISTS (SELECT FROM pg_index
+                             WHERE indexrelid = object.oid AND indrelid = '"public"."jobs"'::regclass);
+      EXECUTE format('DROP INDEX %s', object.oid::regclass);
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+          AND NOT starts_with(object.name, 'ql3_jobs') THEN
+      EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
+    ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) THEN
+      BEGIN
+        EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
+      EXCEPTION WHEN duplicate_table OR duplicate_function OR duplicate_object THEN
+        NULL;  -- close.sql drops this copy, once nothing depends on it
+      END;
+    END IF;
+  END LOOP;
+  PERFORM set_config('ql3_preset.grants', grants::text, true),
+          set_config('ql3_preset.old_tables', tables::text, true);
+
+  -- CREATE TABLE IF NOT EXISTS must not adopt a table of another role: its triggers would run as us.
+  SELECT c.oid::regclass AS identity INTO object
+    FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+   WHERE pg_get_userbyid(c.relowner) <> current_user
+     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+          OR n.nspname = 'public'::name AND c.relname = '');
+  IF FOUND THEN
+    RAISE 'table % belongs to another role', object.identity
+      USING HINT = format('Drop it, or change its owner to %I.', current_user);
+  END IF;
+END $$;
+
+-- Leases and exit records of "ql3 run". An incarnation is one start of a wrapped worker.
+--
+-- Run this as the owner of the source view, in one transaction. It can be rerun.
+-- Any role with USAGE on the schema may call the functions. They change only the incarnations of
+-- the session's login role, apart from pruning.
+
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_incarnations (
+  id             text COLLATE "C" PRIMARY KEY,  -- TAG/ROLE, so roles cannot share an incarnation
+  role           name NOT NULL,
+  host           text NOT NULL CHECK (length(host) <= 255),
+  pid            integer NOT NULL,              -- of the wrapper
+  pooled         boolean NOT NULL,              -- the wrapper connects through a pooler
+  client_addr    inet,
+  started_at     timestamptz NOT NULL,
+  lease          interval NOT NULL CHECK (lease BETWEEN '1 second' AND '1 hour'),
+  freezes        boolean NOT NULL DEFAULT false,  -- only then can the lease expire
+  renewed_at     timestamptz NOT NULL,
+  steady_since   timestamptz NOT NULL,          -- renewed without a gap since then
+  server_started timestamptz,                   -- identifies the server of the last renewal
+  ended_at       timestamptz,
+  how            text CHECK (how IN ('exited', 'expired')),
+  wait_status    integer,
+  released_at    timestamptz                    -- no session of the worker can commit any more
+);
+
+DO $ql3$
+DECLARE
+  incarnations record;
+BEGIN
+  SELECT c.* INTO STRICT incarnations
+    FROM pg_catalog.pg_class AS c
+   WHERE c.reltype = pg_catalog.pg_typeof(NULL::ql3_queue_jobs.ql3_jobs_incarnations)::oid;
+  IF pg_catalog.pg_get_userbyid(incarnations.relowner) <> current_user THEN
+    RAISE 'table % belongs to another role', incarnations.oid::regclass;
+  END IF;
+END $ql3$;
+
+-- For "ql3 run --presume-dead", which needs presume.sql too.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  ADD COLUMN IF NOT EXISTS presume_after interval,     -- NULL: never presumed dead
+  ADD COLUMN IF NOT EXISTS backend       integer,      -- the wrapper's session, if its end is a sign
+  ADD COLUMN IF NOT EXISTS tag_seen      boolean NOT NULL DEFAULT false,  -- on a session or a job
+  ADD COLUMN IF NOT EXISTS away_since    timestamptz,  -- the last gap in its renewals
+  ADD COLUMN IF NOT EXISTS returned_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS heard_at      timestamptz,  -- the last sign of life, or excuse, since then
+  ADD COLUMN IF NOT EXISTS presumed_at   timestamptz,
+  ADD COLUMN IF NOT EXISTS presumed_on   timestamptz,  -- the start of the server, at a witness's last note
+  ADD COLUMN IF NOT EXISTS presumed_by   text,         -- the rule
+  ADD COLUMN IF NOT EXISTS forfeited     boolean NOT NULL DEFAULT false;  -- a job was requeued
+
+-- For a worker that forks; see children.sql.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  -- The death of one of its children may go unnoticed.
+  ADD COLUMN IF NOT EXISTS hides_children boolean NOT NULL DEFAULT false,
+  ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
+  ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
+
+-- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE') THEN
+    RAISE insufficient_privilege
+      USING MESSAGE = format('only the owner of table %s may change it', TG_RELID::regclass);
+  END IF;
+  RETURN NULL;
+END $ql3$;
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_incarnations;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_incarnations
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
+
+-- With these, a renewal reads only the rows that need work.
+CREATE INDEX IF NOT EXISTS ql3_jobs_incarnations_leased
+  ON ql3_queue_jobs.ql3_jobs_incarnations (role, renewed_at) WHERE ended_at IS NULL AND freezes;
+CREATE INDEX IF NOT EXISTS ql3_jobs_incarnations_ended
+  ON ql3_queue_jobs.ql3_jobs_incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
+
+-- The source view joins this. Only a released incarnation is evidence of death. A presumption is not:
+-- it can be revoked, and covers only the jobs that were taken before it. A failover can keep it and
+-- lose the renewal that revoked it, so until it is used, it counts only on the server that made it.
+CREATE OR REPLACE VIEW ql3_queue_jobs.ql3_jobs_incarnation_states AS
+SELECT id AS incarnation,
+       CASE WHEN released_at IS NOT NULL THEN how
+            WHEN ended_at IS NULL AND p.is_presumed THEN 'presumed'
+            WHEN ended_at IS NULL AND renewed_at + lease >= statement_timestamp() THEN 'running'
+            ELSE 'lapsed'
+       END AS incarnation_state,
+       wait_status AS incarnation_status,
+       coalesce(ended_at, CASE WHEN p.is_presumed THEN presumed_at END) AS incarnation_ended_at,
+       host AS incarnation_host,
+       children_at IS NOT NULL AS incarnation_reports_children
+  FROM ql3_queue_jobs.ql3_jobs_incarnations,
+       LATERAL (SELECT presumed_at IS NOT NULL
+                       AND (forfeited OR presumed_on = pg_catalog.pg_postmaster_start_time()))
+         AS p (is_presumed);
+
+-- Default privileges open neither, and no grant lets one role write another's rows.
+DO $ql3$
+DECLARE
+  statement text;
+BEGIN
+  FOR statement IN
+    SELECT pg_catalog.format('REVOKE %s ON %s FROM %s CASCADE', a.privilege_type, c.oid::regclass,
+                             coalesce(nullif(a.grantee, 0::oid)::regrole::text, 'PUBLIC'))
+      FROM pg_catalog.pg_class AS c, pg_catalog.aclexplode(c.relacl) AS a
+     WHERE c.reltype IN (pg_catalog.pg_typeof(NULL::ql3_queue_jobs.ql3_jobs_incarnations)::oid,
+                         pg_catalog.pg_typeof(NULL::ql3_queue_jobs.ql3_jobs_incarnation_states)::oid)
+       AND a.grantee <> c.relowner
+       AND (a.privilege_type <> 'SELECT' OR EXISTS (
+              SELECT FROM pg_catalog.pg_default_acl AS d, pg_catalog.aclexplode(d.defaclacl) AS given
+               WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0::oid, c.relnamespace)
+                 AND given.grantee = a.grantee AND given.privilege_type = 'SELECT'))
+  LOOP
+    EXECUTE statement;
+  END LOOP;
+END $ql3$;
+
+-- The incarnation of the current connection, or NULL if it has none or a pooler may have left
+-- another client's name on it. A name is reliable if it came in the startup packet, or if it has
+-- the suffix of PgBouncer's application_name_add_host or of "ql3 run --trust-pooler".
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation() RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $ql3$
+DECLARE
+  tag constant text := current_setting('application_name');
+  mine constant text := left(tag, 20) || '/' || session_user::text;
+BEGIN
+  IF tag LIKE 'ql3:________________' THEN
+    -- Resetting the name returns its startup value, far faster than pg_settings does.
+    IF set_config('application_name', NULL, true) <> tag THEN
+      PERFORM set_config('application_name', tag, true);
+      RETURN NULL;
+    END IF;
+  ELSIF tag NOT LIKE 'ql3:________________ - %' THEN
+    RETURN NULL;
+  END IF;
+
+  -- "ql3 run -- pm2 start" passes the tag to a daemon and exits. A statement that starts after the
+  -- recorded end shows that the record says nothing about this worker.
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = mine AND ended_at < statement_timestamp();
+  RETURN CASE WHEN NOT FOUND THEN mine END;
+EXCEPTION WHEN insufficient_privilege OR undefined_table OR invalid_schema_name THEN
+  RETURN NULL;  -- The caller's fetch must succeed, also after the table was moved or dropped.
+END $ql3$;
+
+-- A new row cannot expire before its first renewal: if this reply is lost, the wrapper does not
+-- know that it has a lease to enforce.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_register(
+  tag text, lease interval, host text, pid integer, age interval, pooled boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+BEGIN
+  IF tag !~ '^ql3:[0-9a-f]{16}$' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a tag is "ql3:" and 16 hexadecimal digits';
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_incarnations
+         (id, role, host, pid, pooled, client_addr, started_at, lease, renewed_at, steady_since)
+  VALUES (tag || '/' || session_user::text, session_user, host, pid, pooled, inet_client_addr(),
+          now() - age, lease, now(), now())
+      ON CONFLICT DO NOTHING;
+END $ql3$;
+
+-- Renews the caller's lease and expires other leases of its role. Returns 'renewed', 'release'
+-- (renewed, and some incarnation awaits release), 'ended' or 'missing'.
+--
+-- A lease expires half its length after its end. That time counts only while the caller itself
+-- renews on one server without a gap, so an outage or a clock step expires nothing.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_renew(tag text, will_freeze boolean)
+RETURNS text LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off AS $ql3$
+DECLARE
+  me record;
+  moment timestamptz;
+BEGIN
+  SELECT * INTO me FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = tag || '/' || session_user::text FOR UPDATE;
+  IF NOT FOUND OR me.role <> session_user THEN
+    RETURN 'missing';
+  ELSIF me.ended_at IS NOT NULL THEN
+    RETURN 'ended';
+  END IF;
+
+  -- The wrapper relies on an acknowledged renewal, so it must survive a crash.
+  IF current_setting('synchronous_commit') = 'off' THEN
+    PERFORM set_config('synchronous_commit', 'local', true);
+  END IF;
+
+  moment := clock_timestamp();
+  IF me.renewed_at NOT BETWEEN moment - me.lease / 3 AND moment
+     OR me.server_started IS DISTINCT FROM pg_postmaster_start_time() THEN
+    me.steady_since := moment;
+  END IF;
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
+         server_started = pg_postmaster_start_time()
+   WHERE id = me.id;
+
+  -- The longer of the two leases applies: a caller with a long lease overlooks short outages.
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET ended_at = moment, how = 'expired'
+   WHERE id = ANY (ARRAY(
+           SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+            WHERE role = session_user AND ended_at IS NULL AND freezes
+              AND renewed_at < moment - me.lease * 1.5
+              AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
+              FOR UPDATE SKIP LOCKED));
+
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL LIMIT 1;
+  RETURN CASE WHEN FOUND THEN 'release' ELSE 'renewed' END;
+END $ql3$;
+
+-- Records that the worker's whole process tree was reaped.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_exit(tag text, status integer)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET ended_at = clock_timestamp(), how = 'exited', wait_status = status
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+$ql3$;
+
+-- The next three functions give the release function its access to the table and the source.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_ended()
+RETURNS SETOF ql3_queue_jobs.ql3_jobs_incarnations LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  SELECT * FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE role = session_user AND ended_at IS NOT NULL AND released_at IS NULL
+$ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_has_job(text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_source AS job
+                  WHERE job.incarnation = $1 || '/' || session_user::text);
+END $ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_released(tag text)
+RETURNS void LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $ql3$
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET released_at = clock_timestamp()
+   WHERE id = (SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+                WHERE id = tag || '/' || session_user::text AND role = session_user
+                  AND ended_at IS NOT NULL AND released_at IS NULL
+                  FOR UPDATE SKIP LOCKED);
+  -- Supervisors that listen look at their sources now, instead of at the next poll.
+  NOTIFY ql3_incarnation
+$ql3$;
+
+-- Releases each ended incarnation of the caller's role once none of its sessions can commit, and
+-- returns the tags that still wait. Runs with the caller's privileges. A session that is known
+-- to be the worker's is terminated. Any other session with the tag is awaited until it is idle.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_release() RETURNS SETOF text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  dead record;
+  backend record;
+  tag text;
+  has_job boolean;
+  callers_role constant text := current_setting('role');
+  owned boolean;
+  last_request timestamptz;
+  waiting boolean;
+BEGIN
+  FOR dead IN SELECT * FROM ql3_queue_jobs.ql3_jobs_incarnation_ended() LOOP
+    tag := left(dead.id, 20);
+    waiting := false;
+    PERFORM pg_stat_clear_snapshot();
+    -- A job names the tag only if the worker claimed it over a direct connection.
+    has_job := false;
+    IF EXISTS (SELECT FROM pg_stat_activity WHERE application_name = tag) THEN
+      has_job := ql3_queue_jobs.ql3_jobs_incarnation_has_job(tag);
+    END IF;
+
+    -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
+    PERFORM set_config('role', 'none', true);
+    FOR backend IN
+      SELECT * FROM pg_stat_activity
+       WHERE left(application_name, 20) = tag AND usename = session_user
+         AND datname = current_database() AND pid <> pg_backend_pid()
+    LOOP
+      IF backend.application_name = tag AND has_job AND dead.wait_status = 0 THEN
+        -- A process that exits normally closes its connections. This one may belong to a live
+        -- worker that the command started elsewhere, as "docker run -d" does.
+        owned := false;
+        waiting := true;
+      ELSIF backend.application_name = tag THEN
+        owned := NOT dead.pooled
+                 AND backend.client_addr IS NOT DISTINCT FROM dead.client_addr
+                 AND backend.backend_start >= dead.started_at
+                 AND has_job;
+
+        -- The worker may also have used a pooler at its own address, which can leave the tag to
+        -- another client. The worker's sessions are silent. After an exit they also end by
+        -- themselves, unless a statement is running or on its way.
+        last_request := coalesce(backend.query_start, backend.backend_start);
+        waiting := waiting OR owned AND last_request < dead.ended_at;
+        IF dead.how = 'exited' THEN
+          owned := owned AND last_request < dead.ended_at
+                   AND dead.ended_at < clock_timestamp() - interval '1 second'
+                   AND backend.state <> 'idle in transaction';
+        ELSE
+          owned := owned AND last_request < clock_timestamp() - dead.lease / 3;
+        END IF;
+      ELSE
+        -- A pooler cannot pass on a connection inside a transaction block, and it discards one
+        -- whose client disconnected during a statement.
+        owned := backend.application_name LIKE tag || ' - %'
+                 AND backend.xact_start < dead.ended_at
+                 AND (backend.state = 'idle in transaction' OR dead.how = 'exited');
+      END IF;
+
+      IF owned THEN
+        waiting := true;
+        BEGIN
+          PERFORM pg_terminate_backend(backend.pid);
+        EXCEPTION WHEN insufficient_privilege THEN
+          NULL;  -- wait until the session ends by itself
+        END;
+      ELSIF coalesce(backend.state, '') NOT IN ('idle', 'idle in transaction (aborted)') THEN
+        waiting := true;
+      END IF;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+
+    IF waiting THEN
+      RETURN NEXT tag;
+    ELSE
+      PERFORM ql3_queue_jobs.ql3_jobs_incarnation_released(tag);
+    END IF;
+  END LOOP;
+END $ql3$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN QUERY SELECT job.incarnation::text FROM ql3_queue_jobs.ql3_jobs_source AS job WHERE job.incarnation IS NOT NULL;
+END $ql3$;
+
+-- children.sql replaces this.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_children() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$ BEGIN END $ql3$;
+
+-- Deletes old rows that no job names. A wrapper that does not freeze never expires; it registers
+-- again if it is still alive. Nor does a lease whose role has no wrapper left. A forfeited wrapper
+-- must find its row, because it has a worker to kill.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_prune() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $ql3$
+DECLARE
+  old_rows constant text[] := ARRAY(
+    SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+     WHERE released_at < now() - interval '2 hours'
+        OR NOT freezes AND NOT forfeited AND renewed_at < now() - interval '2 hours'
+        OR renewed_at < now() - interval '7 days');
+BEGIN
+  PERFORM ql3_queue_jobs.ql3_jobs_prune_children();
+  IF old_rows = '{}' THEN
+    RETURN;  -- without reading the running jobs
+  END IF;
+  DELETE FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = ANY (ARRAY(
+           SELECT i.id FROM ql3_queue_jobs.ql3_jobs_incarnations AS i
+            WHERE i.id = ANY (old_rows)
+              AND (i.released_at IS NOT NULL OR i.renewed_at < now() - interval '2 hours')
+              AND i.id NOT IN (SELECT ql3_queue_jobs.ql3_jobs_named_incarnations())
+            LIMIT 1000 FOR UPDATE OF i SKIP LOCKED));
+END $ql3$;
+
+GRANT EXECUTE ON FUNCTION
+  ql3_queue_jobs.ql3_jobs_incarnation(),
+  ql3_queue_jobs.ql3_jobs_incarnation_register(text, interval, text, integer, interval, boolean),
+  ql3_queue_jobs.ql3_jobs_incarnation_renew(text, boolean),
+  ql3_queue_jobs.ql3_jobs_incarnation_exit(text, integer),
+  ql3_queue_jobs.ql3_jobs_incarnation_ended(),
+  ql3_queue_jobs.ql3_jobs_incarnation_has_job(text),
+  ql3_queue_jobs.ql3_jobs_incarnation_released(text),
+  ql3_queue_jobs.ql3_jobs_incarnation_release(),
+  ql3_queue_jobs.ql3_jobs_incarnation_prune()
+  TO PUBLIC;
+
+-- Wrappers find the table by this comment. One that loses sight of the table stops enforcing its
+-- lease, so no lease may expire before it has been renewed under the new name.
+DO $$
+DECLARE
+  leases constant regclass := 'ql3_queue_jobs.ql3_jobs_incarnations';
+  description constant text := 'ql3 leases of schema ' || 'public'::name;
+BEGIN
+  IF true OR obj_description(leases, 'pg_class') IS DISTINCT FROM description THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET freezes = false WHERE ended_at IS NULL AND freezes;
+  END IF;
+  EXECUTE format('COMMENT ON TABLE %s IS %L', leases, description);
+END $$;
+
+-- How many workers each job has lost. A row is kept for 30 days after the job's last death.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_deaths (
+  job_id  text COLLATE "C" PRIMARY KEY,
+  deaths  integer NOT NULL,
+  failed  boolean NOT NULL,
+  died_at timestamptz NOT NULL
+);
+ALTER TABLE ql3_queue_jobs.ql3_jobs_deaths
+  ADD COLUMN IF NOT EXISTS shutdowns integer NOT NULL DEFAULT 0,  -- these are not among the deaths
+  -- It has failed in a shutdown, which --spare-deploys would have prevented.
+  ADD COLUMN IF NOT EXISTS was_sparable boolean NOT NULL DEFAULT false;
+CREATE INDEX IF NOT EXISTS ql3_jobs_deaths_died_at ON ql3_queue_jobs.ql3_jobs_deaths (died_at);
+
+-- Counts a death and decides whether the job fails. The count restarts if an operator retries a
+-- failed job. The caller holds the job's row lock.
+--
+-- `stop` is the result of stop_effect in stops.sql. For a spared job the result has no deaths, and
+-- the caller gives the attempt back. With `is_new_job`, earlier deaths under this ID do not count.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_count_death(text, boolean),
+                        ql3_queue_jobs.ql3_jobs_count_death(text, boolean, text);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_count_death(
+  job text, last_attempt boolean, stop text DEFAULT NULL, is_new_job boolean DEFAULT false)
+RETURNS ql3_queue_jobs.ql3_jobs_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  max_deaths constant integer := 5;  -- NULL: only the queue's attempt limit applies
+  death ql3_queue_jobs.ql3_jobs_deaths;
+  total integer;
+BEGIN
+  IF stop = 'spared' THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_deaths WHERE job_id = job AND is_new_job;
+    -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
+    death := ROW(job, 0, '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
+    RETURN death;
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_deaths
+  VALUES (job, 1, (last_attempt OR max_deaths <= 1 OR stop = 'repeated') IS TRUE, now())
+      ON CONFLICT DO NOTHING
+  RETURNING * INTO death;
+  IF NOT FOUND THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_deaths WHERE job_id = job RETURNING * INTO death;
+    total := CASE WHEN NOT death.failed AND is_new_job IS NOT TRUE THEN death.deaths + 1 ELSE 1 END;
+    INSERT INTO ql3_queue_jobs.ql3_jobs_deaths
+    VALUES (job, total,
+            (last_attempt OR total >= max_deaths OR stop = 'repeated') IS TRUE, now(),
+            CASE WHEN death.failed OR is_new_job AND death.deaths > 0 THEN 0 ELSE death.shutdowns END)
+    RETURNING * INTO death;
+  END IF;
+
+  IF current_setting('ql3_preset.worker_0_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_prune_deaths();
+  END IF;
+  RETURN death;
+END $$;
+
+-- Once is enough for a batch of jobs.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_deaths() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM set_config('ql3_preset.worker_0_pruned', 'on', true);
+  DELETE FROM ql3_queue_jobs.ql3_jobs_deaths
+   WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_queue_jobs.ql3_jobs_deaths
+                            WHERE died_at < now() - interval '30 days'
+                            LIMIT 1000 FOR UPDATE SKIP LOCKED));
+END $$;
+
+-- A liveness probe and a memory guard send SIGTERM too, and a job may cause them to. So only its first
+-- 20 shutdowns are not deaths.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_excuses_shutdown(job text, is_new_job boolean)
+RETURNS boolean LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  RETURN NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_deaths
+                      WHERE job_id = job AND shutdowns >= 20 AND NOT failed
+                        AND (is_new_job AND deaths > 0) IS NOT TRUE);
+END $$;
+
+-- Counts a shutdown in place of a death. The result is that of a first death, so the job runs again
+-- at once. With --spare-deploys it has no deaths, and the caller gives the attempt back.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_count_shutdown(
+  job text, last_attempt boolean, may_spare boolean, is_new_job boolean)
+RETURNS ql3_queue_jobs.ql3_jobs_deaths
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+  never_repeats constant boolean := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
+  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ? 'spare_deploys';
+  fails constant boolean := never_repeats OR last_attempt IS TRUE AND NOT is_spared;
+  death ql3_queue_jobs.ql3_jobs_deaths;
+BEGIN
+  DELETE FROM ql3_queue_jobs.ql3_jobs_deaths WHERE job_id = job RETURNING * INTO death;
+  IF NOT FOUND OR death.failed OR is_new_job AND death.deaths > 0 THEN
+    death.deaths := 0;
+    death.shutdowns := 0;
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_deaths
+  VALUES (job, death.deaths, fails, now(), death.shutdowns + 1, fails AND may_spare AND NOT never_repeats)
+  RETURNING * INTO death;
+  death.deaths := CASE WHEN is_spared THEN 0 ELSE 1 END;
+  IF current_setting('ql3_preset.worker_0_pruned', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_prune_deaths();
+  END IF;
+  RETURN death;
+END $$;
+
+-- The time of the first attach. It stands in for the start of a job that has no record.
+DO $$
+BEGIN
+  IF to_regprocedure('ql3_queue_jobs.ql3_jobs_attached_at()') IS NULL THEN
+    EXECUTE format('CREATE FUNCTION %s() RETURNS timestamptz LANGUAGE sql IMMUTABLE AS %L',
+                   'ql3_queue_jobs.ql3_jobs_attached_at',
+                   format('SELECT %L::pg_catalog.timestamptz', to_json(now()) #>> '{}'));
+  END IF;
+END $$;
+
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_attempts (
+  id         pg_catalog.int8 PRIMARY KEY,
+  keys       text[],                -- the key's values, unless the ID is the key itself
+  row_xmin   xid NOT NULL,          -- the last version of the job's row that the trigger saw
+  generation xid NOT NULL,          -- the write that added the last holder
+  taken_at   timestamptz NOT NULL,
+  taker      text NOT NULL,
+  holders    text[],
+  written_at timestamptz[],         -- the last write of each holder
+  cause      text NOT NULL,         -- of the last unknown holder, if there is one
+  changed    text[],                -- the columns that it changed
+  joined_at  timestamptz,           -- when the last holder was added
+  deaths     integer NOT NULL DEFAULT 0
+);
+ALTER TABLE ql3_queue_jobs.ql3_jobs_attempts
+  -- For each writer but the taker, the columns that its writes changed, one on each line.
+  ADD COLUMN IF NOT EXISTS edits jsonb,
+  -- The start of the last attempt under "ql3 run" that the application has ended.
+  ADD COLUMN IF NOT EXISTS ended_attempt timestamptz,
+  ADD COLUMN IF NOT EXISTS time_zone text,    -- of the taker
+  ADD COLUMN IF NOT EXISTS backend integer;  -- its session
+CREATE INDEX IF NOT EXISTS ql3_jobs_attempts_taken_at ON ql3_queue_jobs.ql3_jobs_attempts (taken_at, id);
+
+-- What was recorded under another key, or another meaning of "running", is no evidence.
+DO $$
+DECLARE
+  records constant regclass := 'ql3_queue_jobs.ql3_jobs_attempts';
+BEGIN
+  IF obj_description(records, 'pg_class') IS DISTINCT FROM 'ql3 records of ("status" OPERATOR(pg_catalog.=) ''running'') with ID "id"::pg_catalog.int8' THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_attempts;
+    DROP TABLE IF EXISTS ql3_queue_jobs.ql3_jobs_endings, ql3_queue_jobs.ql3_jobs_takes;
+    EXECUTE format('COMMENT ON TABLE %s IS %L', records, 'ql3 records of ("status" OPERATOR(pg_catalog.=) ''running'') with ID "id"::pg_catalog.int8');
+  END IF;
+  IF pg_typeof((NULL::ql3_queue_jobs.ql3_jobs_attempts).id) <> 'pg_catalog.int8'::regtype THEN
+    DROP VIEW IF EXISTS ql3_queue_jobs.ql3_jobs_source;
+    DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_running_jobs(boolean);
+    ALTER TABLE ql3_queue_jobs.ql3_jobs_attempts ALTER id TYPE pg_catalog.int8 USING NULL;
+  END IF;
+END $$;
+
+-- Workers in different time zones must give one job the same ID.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_key_text(key anyelement) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp
+SET TimeZone = 'UTC' SET DateStyle = 'ISO, YMD' SET IntervalStyle = 'iso_8601'
+SET bytea_output = 'hex' SET extra_float_digits = 1 SET lc_monetary = 'C' AS $$
+BEGIN
+  RETURN key::text;
+END $$;
+
+-- A source's ID must be short and not empty. The planner inlines this.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_short_id(key text) RETURNS text LANGUAGE sql STABLE AS $$
+SELECT CASE WHEN pg_catalog.octet_length(key) OPERATOR(pg_catalog.<=) 200
+             AND key OPERATOR(pg_catalog.<>) '' THEN key
+            ELSE pg_catalog.encode(pg_catalog.sha256(
+                   pg_catalog.convert_to(key, pg_catalog.getdatabaseencoding())), 'hex') END
+$$;
+
+-- Without a stop, the source need not call the next function for each job of a dead worker.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_has_stops() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops);
+END $$;
+
+-- Why a dead worker's job is left for the operator, if there is no --fail.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_limit_doubt(
+  worker text, job_id text, taken_at timestamptz, deaths integer)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  stop constant text := ql3_queue_jobs.ql3_jobs_stop_effect_on(worker, job_id, taken_at);
+BEGIN
+  RETURN CASE WHEN stop = 'repeated' THEN 'overrun'
+              WHEN stop IS NULL AND worker IN (SELECT ql3_queue_jobs.ql3_jobs_shut_down())
+                   AND ql3_queue_jobs.ql3_jobs_excuses_shutdown(job_id, deaths = 0)
+                   AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' <> 'fail' THEN NULL
+              WHEN stop IS DISTINCT FROM 'spared' AND deaths + 1 >= 5 THEN 'crash loop' END;
+END $$;
+
+-- The job's type, or NULL if --type raises an error for this row.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_job_type(ql3_id text, ql3_keys text[]) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, "public", pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  ql3_type pg_catalog.text;
+BEGIN
+  SELECT (NULL)::pg_catalog.text INTO ql3_type FROM "public"."jobs" WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8;
+  RETURN pg_catalog.left(ql3_type, 200);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
+
+-- The PID that the job names, or NULL.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_job_pid(ql3_id text, ql3_keys text[]) RETURNS integer
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, "public", pg_temp AS $$
+#variable_conflict use_column
+BEGIN
+  IF NOT false THEN
+    RETURN NULL;
+  END IF;
+  RETURN (SELECT nullif((NULL)::pg_catalog.int4, 0) FROM "public"."jobs" WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
+
+-- The functions with which the source of --table decides among a job's holders; see table.sql.
+
+-- Revision 3 had this function.
+DO $$
+BEGIN
+  EXECUTE format('DROP FUNCTION IF EXISTS %I.%I(boolean)', 'ql3_queue_jobs'::name, 'ql3_jobs_note_ending');
+END $$;
+
+-- The functions that the triggers of table-recording.sql call, besides that of record.sql.
+
+-- Whether a job has ever been ended by its taker, or by another process. Without a key, two
+-- workers cannot wait for each other here.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_endings (by_taker boolean NOT NULL);
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_knows_endings(attach text) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' SET jit = off AS $$
+BEGIN
+  IF (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') THEN
+    RETURN false;
+  ELSIF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings WHERE by_taker) THEN
+    RETURN false;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_finishes', attach, false);
+  RETURN true;
+END $$;
+
+-- Under SERIALIZABLE, each session adds a row without having looked, so the size is limited.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_own_ending(attach text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' AS $$
+BEGIN
+  IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') OR pg_relation_size('ql3_queue_jobs.ql3_jobs_endings') < 32 * 1024 THEN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_endings VALUES (true);
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_finishes', attach, false);
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RAISE LOG 'ql3 cannot record the end of a job: %', SQLERRM;
+END $$;
+
+-- NULL if they cannot be compared: jsonb cannot hold every json value, such as \u0000.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_changed_columns(old_row record, new_row record)
+RETURNS text[] LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ARRAY(SELECT key FROM jsonb_each_text(to_jsonb(new_row)) AS after
+                 JOIN jsonb_each_text(to_jsonb(old_row)) AS before USING (key)
+                WHERE after.value IS DISTINCT FROM before.value AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL ORDER BY key);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
+
+-- The columns that taking a job changes, apart from those of --running. Each session reports one
+-- take a day. A later write to the same columns may be a takeover.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_takes (
+  day     date,
+  wrapped boolean,
+  columns text[],
+  PRIMARY KEY (day, wrapped, columns)
+);
+-- The columns that the take has changed by 1 or -1; see table-limits.sql.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_takes ADD COLUMN IF NOT EXISTS steps jsonb;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_counted_columns(old_row record, new_row record)
+RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT jsonb_object_agg(key, step::integer)
+            FROM jsonb_each(to_jsonb(new_row)) AS after JOIN jsonb_each(to_jsonb(old_row)) AS before USING (key),
+                 LATERAL (SELECT CASE WHEN jsonb_typeof(after.value) = 'number' AND jsonb_typeof(before.value) = 'number'
+                                      THEN after.value::numeric - before.value::numeric END) AS change (step)
+           WHERE abs(step) = 1 AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL);
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_take(
+  writer text, attach text, old_row record, new_row record)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '1ms' AS $$
+DECLARE
+  today constant date := statement_timestamp() AT TIME ZONE 'UTC';
+  note constant text := concat_ws(' ', attach, today, writer <> '');
+BEGIN
+  IF current_setting('ql3_preset.worker_0_takes', true) = note THEN
+    RETURN;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_takes', 'unreported', false);
+  BEGIN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_takes
+    VALUES (today, writer <> '', ARRAY(
+              SELECT name FROM unnest(ql3_queue_jobs.ql3_jobs_changed_columns(old_row, new_row)) AS name
+               WHERE name <> ALL ('{"status"}'::text[])),
+            ql3_queue_jobs.ql3_jobs_counted_columns(old_row, new_row))
+        ON CONFLICT DO NOTHING;
+    PERFORM set_config('ql3_preset.worker_0_takes', note, false);
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    NULL;  -- Another session is adding the same row.
+  END;
+END $$;
+
+-- A write to a running row by a process that did not take it. A lease takeover can change any
+-- column or none, so the writer becomes a holder. The exception is a process that takes no jobs and
+-- changes only ignored columns, or nothing, as when Chancy enqueues a duplicate. Every process under
+-- "ql3 run" takes jobs.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_writer(
+  job_id text, job_keys text[], writer text, old_xmin xid, new_xmin xid,
+  old_row record, new_row record)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  known record;
+  kept record;
+  columns text[];
+  edit jsonb;
+BEGIN
+  INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+  SELECT job_id::pg_catalog.int8, job_keys, new_xmin, new_xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL WHERE '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL
+      ON CONFLICT (id) DO UPDATE SET taker = a.taker
+  RETURNING a.row_xmin, a.generation, a.taker, a.holders, a.written_at, a.cause, a.changed,
+            a.joined_at, a.edits, a.deaths INTO known;
+
+  IF known.row_xmin <> old_xmin OR known.holders IS NULL THEN
+    -- The take's own trigger may follow, and then counts on from here; see is_nested_write.
+    known.deaths := CASE WHEN known.holders IS NULL OR known.cause = 'unseen' THEN known.deaths ELSE 0 END;
+    SELECT new_xmin, new_xmin, '', '{""}', ARRAY[statement_timestamp()], 'unseen', NULL, NULL, NULL
+      INTO known.row_xmin, known.generation, known.taker, known.holders, known.written_at,
+           known.cause, known.changed, known.joined_at, known.edits;
+  ELSE
+    columns := ql3_queue_jobs.ql3_jobs_changed_columns(old_row, new_row);
+    edit := jsonb_build_array(coalesce(array_to_string(columns, E'\n'), ''));
+    IF (known.edits -> writer @> edit) IS NOT TRUE THEN
+      known.edits := coalesce(known.edits, '{}')
+                     || jsonb_build_object(writer, coalesce(known.edits -> writer, '[]') || edit);
+    END IF;
+
+    IF writer = ANY (known.holders) THEN
+      known.written_at[array_position(known.holders, writer)] := statement_timestamp();
+    ELSIF (writer = '' AND concat(current_setting('ql3_preset.worker_0_takes', true)) = ''
+           AND NOT starts_with(current_setting('application_name'), 'ql3:')
+           AND columns <@ '{}'::text[]
+           AND NOT columns && '{"status"}'::text[]) IS NOT TRUE THEN
+      -- Dead holders are dropped, so that the list stays short. One that exited normally stays for
+      -- as long as it may have been a dispatcher.
+      SELECT array_agg(h.holder) FILTER (WHERE i.id IS NULL) AS holders,
+             array_agg(h.written_at) FILTER (WHERE i.id IS NULL) AS written_at,
+             array_agg(h.holder) FILTER (WHERE i.id IS NOT NULL) AS dropped
+        INTO kept
+        FROM unnest(known.holders, known.written_at) AS h (holder, written_at)
+        LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i
+               ON i.id = h.holder AND i.released_at IS NOT NULL AND h.written_at <= i.ended_at
+              AND (i.wait_status IS DISTINCT FROM 0
+                   OR CASE WHEN NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
+                           THEN EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings WHERE by_taker) END);
+      known.holders := array_append(kept.holders, writer);
+      known.written_at := array_append(kept.written_at, statement_timestamp());
+      known.edits := known.edits - coalesce(kept.dropped, '{}');
+      known.generation := new_xmin;
+      known.joined_at := statement_timestamp();
+      IF writer = '' THEN
+        known.cause := 'written';
+        known.changed := columns;
+      END IF;
+    END IF;
+  END IF;
+
+  INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+  SELECT job_id::pg_catalog.int8, job_keys, new_xmin, new_xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL WHERE '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL
+      ON CONFLICT (id) DO UPDATE
+     SET row_xmin = new_xmin, generation = known.generation, taker = known.taker,
+         holders = known.holders, written_at = known.written_at, cause = known.cause,
+         changed = known.changed, joined_at = known.joined_at, edits = known.edits,
+         deaths = known.deaths;
+END $$;
+
+-- Whether the statement trigger will record this job, together with the others that its statement
+-- takes. That saves a statement for each.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_starts_batch(jobs oid, new_xmin xid, job_id text)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF pg_trigger_depth() > 1 OR new_xmin <> pg_current_xact_id()::xid THEN
+    RETURN false;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_batch', job_id, true) FROM pg_trigger
+    WHERE tgrelid = jobs AND tgname = 'ql3_written' AND tgenabled = 'O'
+      AND current_setting('session_replication_role') = 'origin'
+      AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = jobs);
+  RETURN FOUND;
+END $$;
+
+-- Any session can fill the setting. A forged record is no evidence, because its xmin is not the
+-- job's, and it replaces only the record of a job that this transaction has written.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_record_batch(jobs oid) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+  ql3_ids constant pg_catalog.int8[] := string_to_array(pg_catalog.current_setting('ql3_preset.worker_0_batch', true), ',');
+  ql3_xmin constant xid := pg_current_xact_id()::xid;
+  writer constant text := coalesce((nullif(current_setting('ql3_preset.worker_0', true), '')::text[])[2], '');
+  change constant text := 'taken';
+  ql3_added bigint;
+BEGIN
+  PERFORM set_config('ql3_preset.worker_0_batch', '', true);
+  IF jobs IS DISTINCT FROM to_regclass('"public"."jobs"') THEN
+    RETURN;  -- The table was renamed, and the source reports that.
+  ELSIF NOT ql3_queue_jobs.ql3_jobs_lock_records(ql3_ids::text[]) THEN
+    RETURN;
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+  SELECT unnest(ql3_ids), NULL, ql3_xmin, ql3_xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid()
+      ON CONFLICT DO NOTHING;
+  GET DIAGNOSTICS ql3_added = ROW_COUNT;
+  IF ql3_added < cardinality(ql3_ids) THEN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+    SELECT a.id, NULL, ql3_xmin, ql3_xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid()
+      FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+     WHERE a.id = ANY (ql3_ids)
+       AND NOT (a.generation = ql3_xmin AND a.taken_at = statement_timestamp() AND a.cause = 'taken')
+       AND (SELECT j.xmin = ql3_xmin OR (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()) AND j.xmin = a.row_xmin FROM "public"."jobs" AS j WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8)
+        ON CONFLICT (id) DO UPDATE
+           SET row_xmin = CASE WHEN (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()) THEN a.row_xmin ELSE excluded.row_xmin END,
+               generation = excluded.generation,
+               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
+               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
+               edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
+               deaths = CASE WHEN (a.holders IS NULL OR (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()))
+                                  AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+                             THEN a.deaths ELSE 0 END,
+               ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
+                                    ELSE a.ended_attempt END;
+  END IF;
+  IF random() < 0.0005 * cardinality(ql3_ids) THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_prune();
+  END IF;
+END $$;
+
+-- A job that is deleted after its requeue must not pass its deaths on to a new job with its key.
+-- Pruning covers the jobs beyond the limit.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_forget_deleted(jobs oid) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms' SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  IF jobs = '"public"."jobs"'::regclass THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+     WHERE id = ANY (ARRAY(SELECT job_id::pg_catalog.int8 FROM ql3_queue_jobs.ql3_jobs_deaths
+                            WHERE died_at > now() - interval '1 day' ORDER BY died_at DESC LIMIT 20))
+       AND holders IS NULL AND (SELECT true FROM "public"."jobs" AS j WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8) IS NULL;
+  END IF;
+END $$;
+
+-- These three run for every statement, and have no SET clause; see record.sql.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_written() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF pg_catalog.current_setting('ql3_preset.worker_0_batch', true) OPERATOR(pg_catalog.<>) '' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_record_batch(TG_RELID);
+  ELSIF TG_OP OPERATOR(pg_catalog.=) 'DELETE' AND NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
+        AND pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_takes', true))
+            OPERATOR(pg_catalog.=) '' THEN
+    BEGIN
+      PERFORM ql3_queue_jobs.ql3_jobs_forget_deleted(TG_RELID);
+    EXCEPTION WHEN OTHERS OR assert_failure THEN
+      NULL;
+    END;
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- Turns the row trigger off for a DELETE that cannot teach anything.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_deleting() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF (pg_catalog.current_setting('ql3_preset.worker_0_finishes', true) OPERATOR(pg_catalog.=) TG_ARGV[0]) THEN
+    RETURN NULL;
+  END IF;
+  BEGIN
+    IF pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:') THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_knows_endings(TG_ARGV[0]);
+    ELSE
+      PERFORM pg_catalog.set_config('ql3_preset.worker_0_finishes', TG_ARGV[0], true);
+    END IF;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    NULL;
+  END;
+  RETURN NULL;
+END $$;
+
+-- Records the rows that were inserted as running. Their holder is unknown, so that an xmin that is
+-- wrong because of a savepoint changes only the advice.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_inserted() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+#variable_conflict use_variable
+BEGIN
+  PERFORM FROM ql3_new_rows AS j WHERE (j."status" OPERATOR(pg_catalog.=) 'running');
+  IF FOUND THEN
+    DECLARE
+      writer constant pg_catalog.text := '';
+      change constant pg_catalog.text := 'inserted';
+      ql3_xmin constant pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
+      ql3_timeout constant pg_catalog.text := pg_catalog.current_setting('lock_timeout');
+    BEGIN
+      PERFORM pg_catalog.set_config('lock_timeout', '100ms', true);
+      INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+      SELECT j."id"::pg_catalog.int8, NULL::pg_catalog.text[], ql3_xmin, ql3_xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid()
+        FROM ql3_new_rows AS j WHERE (j."status" OPERATOR(pg_catalog.=) 'running') AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL
+          ON CONFLICT (id) DO UPDATE
+           SET row_xmin = CASE WHEN (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()) THEN a.row_xmin ELSE excluded.row_xmin END,
+               generation = excluded.generation,
+               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
+               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
+               edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
+               deaths = CASE WHEN (a.holders IS NULL OR (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()))
+                                  AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+                             THEN a.deaths ELSE 0 END,
+               ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
+                                    ELSE a.ended_attempt END;
+      PERFORM pg_catalog.set_config('lock_timeout', ql3_timeout, true);
+      IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.0005 THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_prune();
+      END IF;
+    END;
+  END IF;
+  RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RAISE LOG 'ql3 cannot record the running jobs inserted into %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME,
+            SQLERRM;
+  RETURN NULL;
+END $$;
+
+-- A taker reports the first job that it ends. Until one has, any attempt that is over was therefore
+-- ended by another process. The result is then false, as in the table of endings, and otherwise NULL.
+-- Pruning notes such attempts too, so a sample of the records is enough.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_inferred_ending() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF current_setting('ql3_preset.worker_0_none_ended', true) = statement_timestamp()::text THEN
+    RETURN NULL;
+  ELSIF EXISTS (SELECT FROM (SELECT * FROM ql3_queue_jobs.ql3_jobs_attempts ORDER BY taken_at, id LIMIT 1000) AS a
+                 WHERE a.ended_attempt IS NOT NULL
+                    OR a.taker <> '' AND (SELECT (j."status" OPERATOR(pg_catalog.=) 'running') FROM "public"."jobs" AS j WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8) IS NOT TRUE) THEN
+    RETURN false;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_none_ended', statement_timestamp()::text, true);
+  RETURN NULL;
+END $$;
+
+-- Whether a write that changed these columns looks like the statement with which jobs are taken: it
+-- changes nothing that a take would not, or all of the several columns that a take does.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_resembles_take(
+  changed text[], only_unwrapped_since date DEFAULT NULL)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN changed = '{}' AND only_unwrapped_since IS NULL OR changed && '{"status"}'::text[] OR EXISTS (
+    SELECT FROM ql3_queue_jobs.ql3_jobs_takes AS t
+     WHERE (only_unwrapped_since IS NULL OR NOT t.wrapped AND t.day >= only_unwrapped_since)
+       AND (changed <@ t.columns OR cardinality(t.columns) > 1 AND t.columns <@ changed
+                                    AND NOT changed <@ '{}'::text[]));
+END $$;
+
+-- Tells a takeover from an edit, for a job that several processes have written. Only a change to a
+-- plain column of --running is certainly a takeover.
+-- hidden: an ignored write may be the takeover of a worker that is not wrapped, and had not yet
+-- taken a job in that session.
+-- twice: the queue's own timeout, such as Laravel's retry_after, has given a live job to a second
+-- worker.
+-- edited: another job has changed this one, for example its priority, and only that worker is alive.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_shared_doubt(
+  taker text, holders text[], edits jsonb, taken_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF EXISTS (SELECT FROM jsonb_array_elements_text(edits -> '') AS edit
+              WHERE ql3_queue_jobs.ql3_jobs_resembles_take(string_to_array(edit, E'\n'),
+                                                   (taken_at AT TIME ZONE 'UTC')::date - 1)) THEN
+    RETURN 'hidden';
+  END IF;
+  RETURN (
+    SELECT CASE WHEN count(*) FILTER (WHERE i.incarnation = taker OR wrote.like_a_take) > 1 THEN 'twice'
+                WHEN NOT bool_or(i.incarnation = taker OR wrote.a_takeover IS TRUE) THEN 'edited' END
+      FROM ql3_queue_jobs.ql3_jobs_incarnation_states AS i,
+           LATERAL (SELECT bool_or(ql3_queue_jobs.ql3_jobs_resembles_take(changed)),
+                           bool_or(changed && '{"status"}'::text[])
+                      FROM jsonb_array_elements_text(edits -> i.incarnation) AS edit,
+                           string_to_array(edit, E'\n') AS changed) AS wrote (like_a_take, a_takeover)
+     WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
+END $$;
+
+-- The position of the holder that the source names. It is a dead one only if all are dead. A
+-- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
+-- the job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_deciding_holder(holders text[], times timestamptz[])
+RETURNS integer LANGUAGE plpgsql STABLE STRICT SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (
+    SELECT h.place
+      FROM unnest(holders, times) WITH ORDINALITY AS h (holder, written_at, place)
+      LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnation_states AS i ON i.incarnation = h.holder
+     ORDER BY h.holder = '' DESC,
+              (i.incarnation_state = 'running') IS TRUE DESC,
+              (i.incarnation_state <> 'lapsed' AND h.written_at <= i.incarnation_ended_at) IS TRUE,
+              (i.incarnation_status = 0 AND (SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings) IS NULL) IS TRUE DESC,
+              (i.incarnation_state = 'presumed') IS TRUE DESC,
+              i.incarnation_ended_at DESC, h.place
+     LIMIT 1);
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_advice(doubt text, changed text[]) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  columns constant text := (SELECT string_agg(quote_ident(name), ',')
+                              FROM unnest('{}'::text[] || changed) AS name);
+BEGIN
+  RETURN CASE
+    WHEN doubt = 'taken' THEN
+      'The process that took this job was not started by ql3 run, or its tag did not reach the '
+      'database.'
+    WHEN doubt = 'inserted' AND false THEN
+      'The process that inserted this running job was not started by ql3 run.'
+    WHEN doubt = 'inserted' THEN
+      'This job was inserted as running. If the process that inserts a job also executes it, run: '
+      'ql3 attach --kind jobs --inserter-runs'
+    WHEN doubt = 'written' AND NOT ql3_queue_jobs.ql3_jobs_resembles_take(changed) THEN format(
+      'A process outside ql3 run changed %s of this running job, and may have taken it over. If '
+      'such a change is harmless, run: ql3 attach --kind jobs --ignore-columns %L',
+      array_to_string(changed, ', '), columns)
+    WHEN doubt = 'written' THEN
+      'A process outside ql3 run updated this running job, and may have taken it over.'
+    WHEN doubt = 'hidden' THEN
+      'A process outside ql3 run wrote this job in a way in which such a process '
+      'takes jobs, and may have taken it over. Start every worker with ql3 run.'
+    WHEN doubt = 'twice' THEN
+      'Two live workers have taken this job, and both may be running it. Raise the queue''s own '
+      'timeout above your longest job.'
+    WHEN doubt = 'edited' THEN
+      'The worker that took this job is not known to be alive. Another worker has changed the job, '
+      'and may have taken it over. Requeue it if that worker only edits jobs.'
+    WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
+    WHEN doubt = 'unseen' THEN
+      'This job was changed without being recorded, for example while triggers were disabled.'
+    WHEN doubt = 'handoff' THEN
+      'The process that took this job has ended, but it may have handed the job on. Recovery starts '
+      'once a worker has both taken and finished a job.'
+    WHEN doubt = 'overrun' THEN
+      'The job has overrun --max-runtime twice, and its worker was stopped. Without --fail, it is '
+      'left for the operator.'
+    WHEN doubt = 'crash loop' THEN
+      'The worker has died, and the job has reached --max-deaths (5). Without --fail, it '
+      'is left for the operator.'
+    WHEN starts_with(doubt, 'used up: ') THEN format(
+      'The worker has died in the job''s last attempt: %s. End the job, or raise its limit and requeue it. '
+      'With --fail and --fail-when, ql3 fails such jobs.', substr(doubt, 10))
+  END;
+END $$;
+
+-- Whether the table is small, or has an index for --running. The settings undo the reader's.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_scan_is_cheap() RETURNS boolean LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_seqscan = on SET enable_bitmapscan = on
+SET jit = off AS $$
+DECLARE
+  plan json;
+BEGIN
+  EXECUTE $scan$EXPLAIN (FORMAT json) SELECT FROM "public"."jobs" AS j WHERE (j."status" OPERATOR(pg_catalog.=) 'running')$scan$ INTO plan;
+  RETURN (plan #>> '{0, Plan, Total Cost}')::float8 <= 2000;
+END $$;
+
+-- IMMUTABLE makes the planner call this, and leave the scan out of the plan.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_may_scan() RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ql3_queue_jobs.ql3_jobs_scan_is_cheap();
+END $$;
+
+-- When a job of each named queue or task was last taken, for "ql3 doctor". A finished job may leave
+-- no other trace. Recovery never reads this table.
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_queue_takes (
+  name     text PRIMARY KEY,
+  taken_at timestamptz NOT NULL
+);
+DELETE FROM ql3_queue_jobs.ql3_jobs_queue_takes;  -- the names may now come from another column
+
+-- A session calls this for one take in 2 s, and writes once in 30 s for each queue. No failure
+-- here affects the job's record.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_queue(job record) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
+DECLARE
+  period constant text := floor(date_part('epoch', statement_timestamp()) / 30) || ':';
+  marks text := current_setting('ql3_preset.worker_0_queues', true);
+  its_name text;
+BEGIN
+  its_name := ''::pg_catalog.text;
+  IF starts_with(marks, period) IS NOT TRUE THEN
+    marks := period;
+  END IF;
+  IF strpos(marks, ':' || hashtext(its_name) || ':') = 0
+     AND pg_relation_size('ql3_queue_jobs.ql3_jobs_queue_takes') < 8 * 1024 * 1024 THEN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_queue_takes VALUES (its_name, statement_timestamp())
+        ON CONFLICT (name) DO UPDATE SET taken_at = excluded.taken_at;
+    PERFORM set_config('ql3_preset.worker_0_queues', marks || hashtext(its_name) || ':', false);
+  END IF;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  NULL;
+END $$;
+
+-- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
+-- costs less than a write at the end of every job. A larger table is scanned less often. Nested
+-- loops are disabled because they take quadratic time when the statistics show too few running jobs.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms' SET enable_nestloop = off SET jit = off AS $$
+DECLARE
+  -- Workers under SERIALIZABLE leave all of the work to a supervisor.
+  budget constant integer := CASE WHEN pg_trigger_depth() > 0 THEN 512 ELSE 2048 END * 1024;
+BEGIN
+  -- After a rename, another role could create a view under the job table's name. Two fetches that
+  -- prune at once could each wait for a record that the other has deleted.
+  IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND random() * pg_relation_size('ql3_queue_jobs.ql3_jobs_attempts') < budget
+     AND (SELECT pg_get_userbyid(relowner) = current_user
+            FROM pg_class WHERE oid = to_regclass('"public"."jobs"'))
+     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                                   'ql3_queue_jobs.ql3_jobs_attempts'::regclass::oid::integer) THEN
+    -- EXECUTE plans for today's table sizes.
+    EXECUTE $prune$
+      WITH old_takes AS (
+        DELETE FROM ql3_queue_jobs.ql3_jobs_takes
+         WHERE day < (SELECT max(day) FROM ql3_queue_jobs.ql3_jobs_takes) - 30
+      ), pruned AS (
+        DELETE FROM ql3_queue_jobs.ql3_jobs_attempts
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+                                WHERE coalesce((SELECT NOT ((j."status" OPERATOR(pg_catalog.=) 'running') IS TRUE
+                                 OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
+                                 OR a.id::text IN (SELECT job_id FROM ql3_queue_jobs.ql3_jobs_stops WHERE automatic))
+                       FROM "public"."jobs" AS j WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8 LIMIT 1), true)
+                                  FOR UPDATE SKIP LOCKED))
+        RETURNING taker <> '' OR ended_attempt IS NOT NULL AS has_ended)
+      INSERT INTO ql3_queue_jobs.ql3_jobs_endings
+      SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings)
+       LIMIT 1
+    $prune$;
+  END IF;
+EXCEPTION WHEN OTHERS THEN
+  NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- Replaces that of incarnation.sql. The source does not name the holders of a job with a doubt.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_named_incarnations() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT DISTINCT name::text FROM (SELECT unnest(holders) FROM ql3_queue_jobs.ql3_jobs_attempts) AS named (name)
+                WHERE name IS NOT NULL;
+END $$;
+
+-- Returns the session's application_name. In session mode, Supavisor sets a name with the tag for each
+-- client, and reuses a connection only after DISCARD ALL, so that no other client can inherit it. This
+-- gives such a session the form of name by which ql3 recognizes a pooler's reliable tag.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_restore_tag() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  own_name constant text := current_setting('application_name');
+BEGIN
+  IF own_name !~ '^Supavisor - ql3:[0-9a-f]{16}($| - )' THEN
+    RETURN own_name;
+  END IF;
+  -- Resetting the name returns its startup value.
+  IF set_config('application_name', NULL, true) = 'Supavisor' THEN
+    RETURN set_config('application_name', substr(own_name, 13, 20) || ' - Supavisor', false);
+  END IF;
+  RETURN set_config('application_name', own_name, true);
+END $$;
+
+-- This connection's {application_name, incarnation, host, pid}. The result is cached for the
+-- session, unless the name is a tag that has no incarnation.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_worker() RETURNS text[]
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  worker text[] := '{NULL, NULL}'::text[] || '{}'::text[];
+BEGIN
+  worker[1] := ql3_queue_jobs.ql3_jobs_restore_tag();
+  IF worker[1] LIKE 'ql3:%' THEN
+    worker[2] := ql3_queue_jobs.ql3_jobs_incarnation();
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0', worker::text, worker[1] LIKE 'ql3:%' AND worker[2] IS NULL);
+  RETURN worker;
+END $$;
+
+-- The sessions that have taken jobs, for "ql3 doctor". A short job leaves no other trace of its
+-- worker. Recovery never reads this table. It is unlogged, so no publication includes it.
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_takers (
+  id          text COLLATE "C" PRIMARY KEY,  -- the sessions of one tag share a row
+  noted_at    timestamptz NOT NULL,
+  role        name,
+  client_name text,
+  client_addr inet,
+  backend     integer,
+  incarnation text,
+  worker      text,                          -- as the queue names it
+  changes     bigint,                        -- see the row "attach" below
+  -- Only its sequence is used. It holds the Unix time of a recent take, and needs no lock.
+  last_take   bigint GENERATED BY DEFAULT AS IDENTITY
+);
+
+-- When the present settings took effect, and how many rows of the job table had changed by then.
+INSERT INTO ql3_queue_jobs.ql3_jobs_takers AS t (id, noted_at, client_name, changes, last_take)
+SELECT 'attach', now(), 'ql3_preset.worker_0',
+       sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid)), 0
+  FROM (SELECT '"public"."jobs"'::regclass UNION SELECT relid FROM pg_partition_tree('"public"."jobs"')) AS j (relid)
+    ON CONFLICT (id) DO UPDATE
+   SET noted_at = excluded.noted_at, client_name = excluded.client_name, changes = excluded.changes
+ WHERE t.client_name <> excluded.client_name;
+
+-- Notes that this session has taken a job. It writes one row for each name that the session has,
+-- which is more than one only behind a pooler. No failure here affects the job's record.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_taker(its_incarnation text, its_worker text)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
+DECLARE
+  its_name constant text := current_setting('application_name');
+  mark constant text := to_hex(hashtext(split_part(its_name, ' - ', 1))) || ' ';
+  marks constant text := coalesce(current_setting('ql3_preset.worker_0_names', true), '');
+  moment constant bigint := date_part('epoch', statement_timestamp());
+  is_new constant boolean := strpos(marks, mark) = 0 AND length(marks) < 4000;
+  is_due constant boolean := (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8);
+BEGIN
+  IF NOT (is_new OR is_due) THEN
+    RETURN;
+  END IF;
+  PERFORM set_config('ql3_preset.worker_0_noted_until', (moment + 2)::text, false),
+          set_config('ql3_preset.worker_0_names', marks || CASE WHEN is_new THEN mark ELSE '' END, false);
+  BEGIN
+    PERFORM setval(pg_get_serial_sequence('ql3_queue_jobs.ql3_jobs_takers', 'last_take'), moment);
+    IF NOT is_new THEN
+      RETURN;
+    END IF;
+    -- At a higher isolation level, reading the table could make the fetch fail to serialize. Only
+    -- the size limit bounds it then.
+    IF current_setting('transaction_isolation') <> 'read committed' THEN
+      IF pg_relation_size('ql3_queue_jobs.ql3_jobs_takers') > 8 * 1024 * 1024 THEN
+        RETURN;
+      END IF;
+    ELSIF random() < 0.01 THEN
+      DELETE FROM ql3_queue_jobs.ql3_jobs_takers
+       WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_queue_jobs.ql3_jobs_takers
+                                WHERE backend NOT IN (SELECT pid FROM pg_stat_get_activity(NULL))
+                                ORDER BY noted_at DESC OFFSET 1000 FOR UPDATE SKIP LOCKED));
+    END IF;
+    INSERT INTO ql3_queue_jobs.ql3_jobs_takers
+    VALUES (CASE WHEN its_name LIKE 'ql3:%' THEN coalesce(its_incarnation, left(its_name, 20))
+                 ELSE format('%s %s %s', pg_backend_pid(), moment, mark) END,
+            statement_timestamp(), session_user, its_name, inet_client_addr(), pg_backend_pid(),
+            its_incarnation, left(its_worker, 255), NULL, 0)
+        ON CONFLICT DO NOTHING;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    NULL;
+  END;
+END $$;
+
+-- A short text that changes whenever a job may have lost its worker. While it stays the same and every
+-- job has a live wrapper, "ql3 watch" calls this instead of reading the source. It is NULL while a
+-- process without a wrapper takes jobs, because nothing would announce that process's death.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_pulse() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN (
+    SELECT concat_ws(' ', max(noted_at), (
+             SELECT sum(hashtextextended(concat(i.id, s.incarnation_state, i.children_at), 0))
+               FROM ql3_queue_jobs.ql3_jobs_incarnations AS i
+               JOIN ql3_queue_jobs.ql3_jobs_incarnation_states AS s ON s.incarnation = i.id))
+      FROM ql3_queue_jobs.ql3_jobs_takers
+    HAVING bool_or(incarnation IS NULL AND backend IS NOT NULL
+                   AND (noted_at > now() - interval '1 min'
+                        OR backend IN (SELECT pid FROM pg_stat_get_activity(NULL)))) IS NOT TRUE);
+END $$;
+
+-- The fence against late workers. A worker that may still be alive when ql3 takes a job from it can
+-- no longer change that job, unless it takes the job again. One that was presumed dead is about to be
+-- killed, and can take no job at all. Such a write raises the error QL002.
+--
+-- Each new fence advances a sequence, the epoch, which every session sees at once. A session that has
+-- found no fence for its worker does not look again until the epoch changes; see check_fence in defaults.sql.
+
+-- A truncation by autovacuum would lock the table, and a write passes if the table cannot be read.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_fences (
+  incarnation text COLLATE "C",
+  job_key     text COLLATE "C",
+  cause       text NOT NULL CHECK (cause IN ('presumption', 'operator', 'probe')),
+  fenced_at   timestamptz NOT NULL,
+  epoch       bigint GENERATED BY DEFAULT AS IDENTITY (SEQUENCE NAME ql3_queue_jobs.ql3_jobs_fence_epoch),
+  PRIMARY KEY (incarnation, job_key)
+) WITH (vacuum_truncate = off);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_fences;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_fences
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
+
+-- Without the fence, a worker can take a job again unnoticed, and must not be refused later.
+DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE NOT true;
+
+-- Fences each holder of an attempt that may still be alive. The caller holds the job's row lock, so a
+-- late write either precedes the requeue, or waits and then sees the fence.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fence_attempt(
+  judged_id text, judged_run text, judged_lost_at timestamptz, wanted_key text, evidence jsonb)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  attempt record;
+BEGIN
+  -- Once is enough for a batch of jobs.
+  IF current_setting('ql3_preset.worker_0_has_wrappers', true) IS DISTINCT FROM 'yes' THEN
+    PERFORM FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE released_at IS NULL LIMIT 1;
+    IF NOT FOUND THEN
+      RETURN;
+    END IF;
+    PERFORM set_config('ql3_preset.worker_0_has_wrappers', 'yes', true);
+    DELETE FROM ql3_queue_jobs.ql3_jobs_fences
+     WHERE ctid = ANY (ARRAY(
+             SELECT ctid FROM ql3_queue_jobs.ql3_jobs_fences AS f
+              WHERE NOT (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+                 OR NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                                 WHERE id = f.incarnation AND released_at IS NULL)
+              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+  END IF;
+
+  attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at);
+  INSERT INTO ql3_queue_jobs.ql3_jobs_fences (incarnation, job_key, cause, fenced_at)
+  SELECT id, wanted_key,
+         CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
+              WHEN evidence ? 'operator' THEN 'operator'
+              ELSE 'probe' END,
+         now()
+    FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = ANY ((SELECT holders FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = judged_id::pg_catalog.int8)::text[]) AND released_at IS NULL
+      ON CONFLICT (incarnation, job_key) DO UPDATE
+     SET cause = excluded.cause, fenced_at = excluded.fenced_at;
+END $$;
+
+-- Whether this transaction sees every fence up to the given epoch. A sequence advances before the
+-- commit, so the transaction that adds a fence may still be open. It then holds a lock on the table.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_sees_fences(epoch text) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF current_setting('ql3_preset.worker_0_committed_epoch', true) IS DISTINCT FROM epoch THEN
+    BEGIN
+      LOCK TABLE ql3_queue_jobs.ql3_jobs_fences IN SHARE MODE NOWAIT;
+      RAISE 'release the lock';
+    EXCEPTION
+      WHEN lock_not_available THEN
+        RETURN false;
+      WHEN raise_exception THEN
+        PERFORM set_config('ql3_preset.worker_0_committed_epoch', epoch, false),
+                set_config('ql3_preset.worker_0_old_snapshot', 'on', true);
+    END;
+  END IF;
+  RETURN current_setting('transaction_isolation') = 'read committed'
+         OR current_setting('ql3_preset.worker_0_old_snapshot', true) IS DISTINCT FROM 'on';
+END $$;
+
+-- The incarnation of this session if it has a fence, or else NULL. The function "incarnation" ignores
+-- a tag that a pooler may have left to another client.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fenced_worker() RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  unfenced text := concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass));
+  is_certain constant boolean := ql3_queue_jobs.ql3_jobs_sees_fences(unfenced);
+  me text;
+BEGIN
+  -- If there is no fence at all, the result holds for every client of a pooled session. Under
+  -- SERIALIZABLE a read takes a predicate lock, so it is left out until the first fence.
+  IF (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch') IS NULL THEN
+    NULL;
+  ELSIF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences) THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_restore_tag();
+    me := ql3_queue_jobs.ql3_jobs_incarnation();
+    IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences AS f WHERE incarnation = me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')) THEN
+      RETURN me;
+    END IF;
+    unfenced := unfenced || '/' || current_setting('application_name');
+  END IF;
+  IF is_certain THEN
+    PERFORM set_config('ql3_preset.worker_0_unfenced', unfenced, false);
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- Raises the error if this session must not make the write that a row trigger has seen. That is an
+-- AFTER trigger, so this runs once the write has the row's lock. Under READ COMMITTED it then sees a
+-- requeue that it has waited for. At a higher isolation level, such a write fails to serialize.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_check_fence(
+  operation text, OLD record, NEW record, old_xmin xid)
+RETURNS void LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
+DECLARE
+  ql3_me text;
+  ql3_key text;
+  ql3_takes boolean;
+  fence record;
+BEGIN
+  IF current_setting('ql3_transition.is_running', true) = 'on' THEN
+    RETURN;
+  END IF;
+  BEGIN
+    ql3_me := ql3_queue_jobs.ql3_jobs_fenced_worker();
+    IF ql3_me IS NULL THEN
+      RETURN;
+    END IF;
+    ql3_key := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN CASE WHEN operation = 'INSERT' THEN NEW."id"::pg_catalog.int8 ELSE OLD."id"::pg_catalog.int8 END::text END;
+    ql3_takes := (operation <> 'DELETE' AND ((NEW."status" OPERATOR(pg_catalog.=) 'running') AND CASE WHEN operation = 'INSERT' THEN false
+                   ELSE (OLD."status" OPERATOR(pg_catalog.=) 'running') IS NOT TRUE
+                        OR ql3_queue_jobs.ql3_jobs_changed_columns(OLD, NEW) && '{"status"}'::text[] END) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS TRUE;
+    SELECT f.xmin, f.cause, f.fenced_at, i.host, i.pid INTO fence
+      FROM ql3_queue_jobs.ql3_jobs_fences AS f LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = f.incarnation
+     WHERE f.incarnation = ql3_me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+       AND CASE WHEN ql3_takes THEN f.cause = 'presumption' ELSE f.job_key = ql3_key END
+     LIMIT 1;
+    IF NOT FOUND THEN
+      DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE ql3_takes AND incarnation = ql3_me AND job_key = ql3_key;
+      RETURN;
+    END IF;
+    -- River and Chancy enqueue a duplicate with an upsert that leaves the row as it is.
+    IF NOT ql3_takes AND (operation = 'UPDATE' AND OLD *= NEW OR operation = 'INSERT'
+         OR operation = 'DELETE' AND (OLD."status" OPERATOR(pg_catalog.=) 'running') IS NOT TRUE AND old_xmin <> fence.xmin) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN
+      RETURN;
+    END IF;
+  EXCEPTION WHEN OTHERS OR assert_failure THEN
+    IF current_setting('ql3_preset.worker_0_fence_failed', true) IS DISTINCT FROM 'on' THEN
+      RAISE LOG 'ql3 cannot check its fence, and lets the write pass: %', SQLERRM;
+      PERFORM set_config('ql3_preset.worker_0_fence_failed', 'on', true);
+    END IF;
+    RETURN;
+  END;
+
+  RAISE USING
+    ERRCODE = 'QL002',
+    MESSAGE = format('worker %s (host %s, wrapper PID %s) cannot %s job %s', left(ql3_me, 20),
+                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END, ql3_key),
+    DETAIL = format('ql3 took %s from this worker at %s, because %s.',
+                    CASE WHEN ql3_takes THEN 'a job' ELSE 'the job' END, date_trunc('second', fence.fenced_at),
+                    CASE fence.cause WHEN 'presumption' THEN 'the worker was presumed dead'
+                                     WHEN 'operator' THEN 'an operator requeued it'
+                                     ELSE 'a probe reported the worker as dead' END),
+    HINT = CASE WHEN fence.cause = 'presumption' THEN 'Restart the worker.'
+                ELSE 'Discard the result of this run.' END;
+END $$;
+
+-- For the writes that the trigger ql3_taken does not see. It has no SET clause; see record.sql.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fence() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(
+        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+    END IF;
+  RETURN NULL;
+EXCEPTION
+  WHEN SQLSTATE 'QL002' THEN
+    RAISE;
+  WHEN OTHERS OR assert_failure THEN
+    RETURN NULL;  -- The source reports the damage.
+END $$;
+
+-- Locks the earlier records with these keys, for a write that has no error handler and so must not
+-- wait. Another session's pruning holds its records until that transaction ends. Returns false, and
+-- gives up recording in this transaction, if that takes too long.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_lock_records(wanted text[]) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
+SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  IF (SELECT CASE count(*) WHEN 0 THEN true ELSE count(*) = (
+               SELECT count(*) FROM (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[])
+                                        FOR UPDATE SKIP LOCKED) AS free) END
+        FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[])) THEN
+    RETURN true;
+  END IF;
+  BEGIN
+    PERFORM FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[]) FOR UPDATE;
+    RETURN true;
+  EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+    RAISE LOG 'ql3 cannot record the workers of %: %', '"public"."jobs"', SQLERRM;
+    PERFORM set_config('ql3_preset.worker_0_progress', 'failed', true);
+    RETURN false;
+  END;
+END $$;
+
+-- False if something was added to the records table that could reject one row and not another.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_records_are_plain() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class AS c
+    WHERE oid = 'ql3_queue_jobs.ql3_jobs_attempts'::regclass
+      AND relchecks = 0 AND NOT (relhasrules OR relforcerowsecurity)
+      AND NOT EXISTS (SELECT FROM pg_trigger
+                       WHERE tgrelid = c.oid AND tgfoid <> 'ql3_queue_jobs.ql3_jobs_replicated()'::regprocedure)
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indisprimary
+                         AND (indisunique OR indisexclusion OR indexprs IS NOT NULL))
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_lock_records(text[])'::regprocedure, 'EXECUTE')
+      AND ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum)
+          = '{id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause,
+              changed, joined_at, deaths, edits, ended_attempt, time_zone, backend}'
+      AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
+      AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
+      AND has_function_privilege(
+            'ql3_queue_jobs.ql3_jobs_note_writer(text, text[], text, xid, xid, record, record)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_note_own_ending(text)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_starts_batch(oid, xid, text)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_record_batch(oid)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_prune()'::regprocedure, 'EXECUTE');
+  RETURN FOUND;
+END $$;
+
+-- Records the worker of a job that was just taken. If that fails, the fetch still succeeds.
+--
+-- An error handler around a write uses a subtransaction ID, and a backend caches only 64. So the
+-- handler covers the first 4 records of a transaction. By then, the transaction holds the locks
+-- that keep both tables as they are, and the same statement runs without a handler. At a higher
+-- isolation level any record can conflict with a concurrent pruning, so each has the handler.
+--
+-- This runs for every updated row, and a SET clause would double its cost. Every function,
+-- operator and type is therefore qualified, also in the definitions "taken" and "record".
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_taken() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+  progress pg_catalog.text;  -- of this transaction: a dot for each record, "proven" or "failed"
+  setting pg_catalog.text;
+  worker pg_catalog.text[];
+  unused pg_catalog.text;    -- an assignment is far cheaper than PERFORM
+  job_id pg_catalog.int8;
+  job_keys pg_catalog.text[];
+  writer pg_catalog.text;
+  job_taker pg_catalog.text;
+  change pg_catalog.text;
+BEGIN
+  BEGIN
+    IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(
+        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+    END IF;
+    IF ((NEW."status" OPERATOR(pg_catalog.=) 'running') AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS NOT TRUE THEN
+      IF ((OLD."status" OPERATOR(pg_catalog.=) 'running') AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL AND (pg_catalog.current_setting('ql3_preset.worker_0_finishes', true) OPERATOR(pg_catalog.=) TG_ARGV[0]) IS NOT TRUE
+          AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:')) IS NOT TRUE THEN
+        RETURN NULL;
+      END IF;
+    ELSIF pg_catalog.octet_length(pg_catalog.current_setting('ql3_preset.worker_0_batch', true)) OPERATOR(pg_catalog.<@) '[1,4000)'::pg_catalog.int4range
+          AND TG_OP OPERATOR(pg_catalog.=) 'UPDATE' AND (OLD."status" OPERATOR(pg_catalog.=) 'running') IS NOT TRUE AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL
+          AND pg_catalog.pg_trigger_depth() OPERATOR(pg_catalog.=) 1 THEN
+      unused := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN pg_catalog.set_config('ql3_preset.worker_0_batch', pg_catalog.current_setting('ql3_preset.worker_0_batch', true)
+                       OPERATOR(pg_catalog.||) ',' OPERATOR(pg_catalog.||) NEW."id"::pg_catalog.int8::pg_catalog.text, true) END;
+      RETURN NULL;
+    END IF;
+    IF (true
+        AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS NOT TRUE THEN
+      RETURN NULL;
+    END IF;
+    progress := coalesce(pg_catalog.current_setting('ql3_preset.worker_0_progress', true), '');
+    IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      RETURN NULL;
+    END IF;
+
+    setting := pg_catalog.current_setting('ql3_preset.worker_0', true);
+    worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
+    IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
+       IS NOT TRUE THEN
+      worker := ql3_queue_jobs.ql3_jobs_worker();
+      
+    END IF;
+    IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.0005 THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_prune();
+    END IF;
+    writer := coalesce(worker[2], '');
+    change := CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'INSERT' THEN 'inserted'
+                   WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE'
+                        OR ((NEW."status" OPERATOR(pg_catalog.=) 'running') AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS NOT TRUE THEN 'ended'
+                   WHEN (OLD."status" OPERATOR(pg_catalog.=) 'running') THEN 'written'
+                   ELSE 'taken' END;
+    IF change OPERATOR(pg_catalog.=) 'ended' THEN
+      IF writer OPERATOR(pg_catalog.=) '' OR ql3_queue_jobs.ql3_jobs_knows_endings(TG_ARGV[0]) THEN
+        RETURN NULL;
+      END IF;
+      job_id := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN OLD."id"::pg_catalog.int8 END;
+      job_keys := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN NULL::pg_catalog.text[] END;
+    ELSE
+      job_id := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN NEW."id"::pg_catalog.int8 END;
+      job_keys := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN NULL::pg_catalog.text[] END;
+      IF change OPERATOR(pg_catalog.=) 'inserted' AND NOT false THEN
+        writer := '';
+      ELSIF change OPERATOR(pg_catalog.<>) 'written' AND (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8) THEN
+        IF change OPERATOR(pg_catalog.=) 'taken' THEN
+          PERFORM ql3_queue_jobs.ql3_jobs_note_take(writer, TG_ARGV[0], OLD, NEW) WHERE '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL;
+          PERFORM ql3_queue_jobs.ql3_jobs_note_queue(NEW) WHERE false AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL;
+        END IF;
+        PERFORM ql3_queue_jobs.ql3_jobs_note_taker(worker[2], CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN worker[3] OPERATOR(pg_catalog.||) ':' OPERATOR(pg_catalog.||) worker[4] END);
+      END IF;
+    END IF;
+
+    IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
+      setting := pg_catalog.current_setting('lock_timeout');
+      unused := pg_catalog.set_config('lock_timeout', '100ms', true);
+      IF pg_catalog.current_setting('ql3_preset.worker_0_batch', true) OPERATOR(pg_catalog.<>) '' THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_record_batch(TG_RELID);
+      END IF;
+      IF change OPERATOR(pg_catalog.=) 'written' THEN
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL)
+            ON CONFLICT (id) DO UPDATE
+           SET row_xmin = excluded.row_xmin,
+               written_at[pg_catalog.array_position(a.holders, writer)]
+                 = pg_catalog.statement_timestamp()
+         WHERE a.row_xmin OPERATOR(pg_catalog.=) OLD.xmin AND a.taker OPERATOR(pg_catalog.=) writer
+           AND writer OPERATOR(pg_catalog.=) ANY (a.holders);
+        IF NOT FOUND THEN
+          PERFORM ql3_queue_jobs.ql3_jobs_note_writer(job_id::pg_catalog.text, job_keys, writer, OLD.xmin,
+                                              NEW.xmin, OLD, NEW);
+        END IF;
+      ELSIF change OPERATOR(pg_catalog.=) 'ended' THEN
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, OLD.xmin, OLD.xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL)
+            ON CONFLICT (id) DO UPDATE SET taker = a.taker
+        RETURNING a.taker INTO job_taker;
+        IF job_taker OPERATOR(pg_catalog.=) writer THEN
+          PERFORM ql3_queue_jobs.ql3_jobs_note_own_ending(TG_ARGV[0]);
+        END IF;
+      ELSE
+        IF progress OPERATOR(pg_catalog.=) 'proven' AND change OPERATOR(pg_catalog.=) 'taken'
+           AND TG_ARGV[1] OPERATOR(pg_catalog.=) 'batches' THEN
+          IF ql3_queue_jobs.ql3_jobs_starts_batch(TG_RELID, NEW.xmin, job_id::pg_catalog.text) THEN
+            RETURN NULL;
+          END IF;
+        END IF;
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid())
+            ON CONFLICT DO NOTHING;
+        IF NOT FOUND THEN
+          INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+          VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid())
+              ON CONFLICT (id) DO UPDATE
+           SET row_xmin = CASE WHEN (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()) THEN a.row_xmin ELSE excluded.row_xmin END,
+               generation = excluded.generation,
+               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
+               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
+               edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
+               deaths = CASE WHEN (a.holders IS NULL OR (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()))
+                                  AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+                             THEN a.deaths ELSE 0 END,
+               ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
+                                    ELSE a.ended_attempt END;
+        END IF;
+      END IF;
+      unused := pg_catalog.set_config('lock_timeout', setting, true);
+      IF progress OPERATOR(pg_catalog.<>) '...' THEN
+        progress := progress OPERATOR(pg_catalog.||) '.';
+      ELSIF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'read committed'
+            AND ql3_queue_jobs.ql3_jobs_records_are_plain() THEN
+        progress := 'proven';
+      END IF;
+      unused := pg_catalog.set_config('ql3_preset.worker_0_progress', progress, true);
+      RETURN NULL;
+    END IF;
+  EXCEPTION WHEN SQLSTATE 'QL002' THEN
+    RAISE;
+  WHEN OTHERS OR assert_failure THEN
+    IF (pg_catalog.current_setting('ql3_preset.worker_0_progress', true) OPERATOR(pg_catalog.=) 'failed')
+       IS NOT TRUE THEN
+      RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
+      PERFORM pg_catalog.set_config('ql3_preset.worker_0_progress', 'failed', true);
+    END IF;
+    RETURN NULL;
+  END;
+  IF (CASE WHEN change OPERATOR(pg_catalog.<>) 'written' THEN job_id::pg_catalog.text END) IS NOT NULL AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN
+    IF NOT ql3_queue_jobs.ql3_jobs_lock_records(ARRAY[(CASE WHEN change OPERATOR(pg_catalog.<>) 'written' THEN job_id::pg_catalog.text END)]) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN
+      RETURN NULL;
+    END IF;
+  END IF;
+  IF pg_catalog.current_setting('ql3_preset.worker_0_batch', true) OPERATOR(pg_catalog.<>) '' THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_record_batch(TG_RELID);
+      END IF;
+      IF change OPERATOR(pg_catalog.=) 'written' THEN
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL)
+            ON CONFLICT (id) DO UPDATE
+           SET row_xmin = excluded.row_xmin,
+               written_at[pg_catalog.array_position(a.holders, writer)]
+                 = pg_catalog.statement_timestamp()
+         WHERE a.row_xmin OPERATOR(pg_catalog.=) OLD.xmin AND a.taker OPERATOR(pg_catalog.=) writer
+           AND writer OPERATOR(pg_catalog.=) ANY (a.holders);
+        IF NOT FOUND THEN
+          PERFORM ql3_queue_jobs.ql3_jobs_note_writer(job_id::pg_catalog.text, job_keys, writer, OLD.xmin,
+                                              NEW.xmin, OLD, NEW);
+        END IF;
+      ELSIF change OPERATOR(pg_catalog.=) 'ended' THEN
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, OLD.xmin, OLD.xmin, pg_catalog.statement_timestamp(), '', '{""}', ARRAY[pg_catalog.statement_timestamp()], 'unseen', NULL, NULL)
+            ON CONFLICT (id) DO UPDATE SET taker = a.taker
+        RETURNING a.taker INTO job_taker;
+        IF job_taker OPERATOR(pg_catalog.=) writer THEN
+          PERFORM ql3_queue_jobs.ql3_jobs_note_own_ending(TG_ARGV[0]);
+        END IF;
+      ELSE
+        IF progress OPERATOR(pg_catalog.=) 'proven' AND change OPERATOR(pg_catalog.=) 'taken'
+           AND TG_ARGV[1] OPERATOR(pg_catalog.=) 'batches' THEN
+          IF ql3_queue_jobs.ql3_jobs_starts_batch(TG_RELID, NEW.xmin, job_id::pg_catalog.text) THEN
+            RETURN NULL;
+          END IF;
+        END IF;
+        INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+        VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid())
+            ON CONFLICT DO NOTHING;
+        IF NOT FOUND THEN
+          INSERT INTO ql3_queue_jobs.ql3_jobs_attempts AS a
+               (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause, time_zone,
+                backend)
+          VALUES (job_id, job_keys, NEW.xmin, NEW.xmin, pg_catalog.statement_timestamp(), writer, ARRAY[writer], ARRAY[pg_catalog.statement_timestamp()],
+                change, pg_catalog.current_setting('TimeZone'), pg_catalog.pg_backend_pid())
+              ON CONFLICT (id) DO UPDATE
+           SET row_xmin = CASE WHEN (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()) THEN a.row_xmin ELSE excluded.row_xmin END,
+               generation = excluded.generation,
+               taken_at = excluded.taken_at, taker = excluded.taker, holders = excluded.holders,
+               written_at = excluded.written_at, cause = excluded.cause, joined_at = NULL,
+               edits = NULL, time_zone = excluded.time_zone, backend = excluded.backend,
+               deaths = CASE WHEN (a.holders IS NULL OR (a.cause OPERATOR(pg_catalog.=) 'unseen'
+                AND a.written_at[1] OPERATOR(pg_catalog.=) pg_catalog.statement_timestamp()))
+                                  AND excluded.cause OPERATOR(pg_catalog.=) 'taken'
+                             THEN a.deaths ELSE 0 END,
+               ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
+                                    ELSE a.ended_attempt END;
+        END IF;
+      END IF;
+  RETURN NULL;
+END $$;
+
+-- TRUNCATE ... RESTART IDENTITY reuses job IDs, and a new job must not inherit any record.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_truncated() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  DELETE FROM ql3_queue_jobs.ql3_jobs_deaths;
+  DELETE FROM ql3_queue_jobs.ql3_jobs_attempts;
+  DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE cause <> 'presumption';
+  RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
+  RETURN NULL;
+END $$;
+
+-- A fetch usually counts the attempt. If a constraint such as CHECK (attempt <= max_attempts) rejects
+-- the next count, as in Oban for Python, every fetch that meets the requeued row fails, and the whole
+-- queue stops. Without --fail-when, such a job is therefore left for the operator.
+
+-- Each counter that has a constraint, or a domain that may have one. A column is a counter if a take
+-- was seen to change it by one, or else if its name says so.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_counter_limits()
+RETURNS TABLE (counter name, step integer, rule text, condition text, columns name[])
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF true OR NOT true OR '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' THEN
+    RETURN;
+  END IF;
+  RETURN QUERY
+  SELECT a.attname, counts.step, r.*
+    FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid AND t.typcategory = 'N'
+   CROSS JOIN LATERAL (
+           SELECT format('constraint %I', c.conname), pg_get_expr(c.conbin, c.conrelid),
+                  ARRAY(SELECT attname FROM pg_attribute JOIN pg_type AS used ON used.oid = atttypid
+                         WHERE attrelid = c.conrelid AND attnum = ANY (c.conkey) AND used.typcategory = 'N')
+             FROM pg_constraint AS c
+            WHERE c.conrelid = a.attrelid AND c.contype = 'c' AND a.attnum = ANY (c.conkey)
+            UNION ALL
+           SELECT format('domain %I', t.typname), 'true', ARRAY[a.attname] WHERE t.typtype = 'd') AS r
+   CROSS JOIN LATERAL (
+           SELECT coalesce((SELECT max((steps ->> a.attname)::integer) FROM ql3_queue_jobs.ql3_jobs_takes),
+                           CASE WHEN a.attname !~* 'attempt|tries|(re|^|_)try|deliver(y|ies)|receive|executions|^runs$|run_?count'
+                                     OR a.attname ~* 'max|limit|delay|backoff|after|interval|timeout|sec|_(ms|at|id|by)$' THEN NULL
+                                WHEN a.attname ~* 'left|remaining' THEN -1
+                                ELSE 1 END)) AS counts (step)
+   WHERE a.attrelid = to_regclass('"public"."jobs"') AND a.attnum > 0 AND counts.step IS NOT NULL
+   ORDER BY 1, 3;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_breaks_limit(job anyelement, counter name, value numeric, condition text)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  is_allowed boolean;
+BEGIN
+  EXECUTE format('SELECT %s FROM jsonb_populate_record($1, $2) AS j', condition)
+     INTO is_allowed USING job, jsonb_build_object(counter, value);
+  RETURN is_allowed IS FALSE;
+EXCEPTION WHEN check_violation THEN
+  RETURN true;  -- of the column's domain
+WHEN OTHERS THEN
+  RETURN false;
+END $$;
+
+-- The limit that the job's next fetch would break, or NULL. Before the requeue, nothing is known about
+-- a limit whose numbers --requeue sets.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_used_up(ql3_id text, ql3_keys text[], ql3_is_requeued boolean)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+#variable_conflict use_column
+DECLARE
+  ql3_job record;
+  ql3_limit record;
+  ql3_next numeric;
+BEGIN
+  SELECT ql3_row AS whole INTO ql3_job FROM "public"."jobs" AS ql3_row WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8;
+  IF NOT FOUND THEN
+    RETURN NULL;
+  END IF;
+  FOR ql3_limit IN
+    SELECT * FROM ql3_queue_jobs.ql3_jobs_counter_limits()
+     WHERE ql3_is_requeued = (columns && '{"status"}'::name[])
+  LOOP
+    EXECUTE format('SELECT ($1).%I + $2', ql3_limit.counter) INTO ql3_next USING ql3_job.whole, ql3_limit.step;
+    IF ql3_next IS NOT NULL
+       AND ql3_queue_jobs.ql3_jobs_breaks_limit(ql3_job.whole, ql3_limit.counter, ql3_next, ql3_limit.condition) THEN
+      RETURN format('%s does not allow %I = %s', ql3_limit.rule, ql3_limit.counter, ql3_next);
+    END IF;
+  END LOOP;
+  RETURN NULL;
+END $$;
+
+-- For the transition, which an operator or a probe may call whatever the source says.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_require_attempt(job_id text, job_keys text[], is_requeued boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  broken text;
+BEGIN
+  IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_counter_limits()) THEN
+    PERFORM set_config('ql3_preset.worker_0_unlimited', 'on', true);  -- for the rest of the batch
+    RETURN;
+  END IF;
+  broken := ql3_queue_jobs.ql3_jobs_used_up(job_id, job_keys, is_requeued);
+  IF broken IS NOT NULL THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('no worker could take the job again, because %s', broken),
+      HINT = 'End the job or raise its limit. To fail such jobs, attach the table with --fail and --fail-when.';
+  END IF;
+END $$;
+
+-- A limit is one that rejects a large count of a job whose other numbers are small.
+DO $$
+DECLARE
+  found record;
+  job record;
+BEGIN
+  FOR found IN SELECT * FROM ql3_queue_jobs.ql3_jobs_counter_limits() LOOP
+    BEGIN
+      SELECT jsonb_populate_record(NULL::"public"."jobs", jsonb_object_agg(name, 1)) AS whole INTO job
+        FROM unnest(found.columns) AS name;
+    EXCEPTION WHEN OTHERS THEN
+      CONTINUE;  -- A domain rejects that row.
+    END;
+    CONTINUE WHEN NOT ql3_queue_jobs.ql3_jobs_breaks_limit(job.whole, found.counter, found.step * 30000, found.condition);
+    RAISE WARNING '% limits the column %, so a job whose worker dies in its last attempt is left for the operator; '
+                  'to fail it instead, add --fail and --fail-when', found.rule, quote_ident(found.counter);
+  END LOOP;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_intact(thorough boolean) RETURNS boolean
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+BEGIN
+-- Raises an error if a change to the database keeps the preset from protecting jobs. Reads only
+-- the system catalogs, and needs no privilege. Without "thorough", it checks only the trigger.
+DECLARE
+  home constant oid := (SELECT oid FROM pg_namespace WHERE nspname = 'ql3_queue_jobs'::name);
+  jobs record;
+  fault text;
+BEGIN
+  SELECT oid, relowner AS owner INTO jobs
+    FROM pg_class
+   WHERE relname = 'jobs' AND relkind IN ('r', 'p')
+     AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'public'::name);
+  IF NOT FOUND THEN
+    fault := format('table %I.%I does not exist', 'public'::name, 'jobs');
+  END IF;
+  IF fault IS NULL THEN
+    WITH RECURSIVE tree (member) AS (
+      SELECT jobs.oid UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = member)
+    SELECT format('trigger ql3_taken on %s is missing or disabled', member::regclass) INTO fault
+      FROM tree
+     WHERE (SELECT (SELECT pronamespace FROM pg_proc WHERE oid = tgfoid) FROM pg_trigger
+             WHERE tgrelid = member AND tgname = 'ql3_taken' AND tgenabled IN ('O', 'A'))
+           IS DISTINCT FROM coalesce(home, 0)
+       AND (member = jobs.oid OR (SELECT relispartition FROM pg_class WHERE oid = member))
+     LIMIT 1;
+  END IF;
+  -- Citus takes a table over when it gets a foreign key to a reference table.
+  IF thorough AND to_regclass('pg_dist_partition') IS NOT NULL THEN
+    IF EXISTS (SELECT FROM pg_dist_partition WHERE logicalrelid = jobs.oid) THEN
+      fault := 'Citus now manages the table, which then needs --no-trigger or --worker';
+    END IF;
+  END IF;
+  IF fault IS NULL AND thorough THEN
+    fault := coalesce(
+      'the queue has no column ' || (
+    -- The required columns that the queue's tables lack, or have with another type.
+    SELECT string_agg(replace(replace(wanted, ':', ' of type '), '|', ' or '), ', ')
+      FROM unnest('{}'::text[]) AS wanted
+     WHERE NOT EXISTS (
+             SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+              WHERE a.attrelid = (
+                      SELECT oid FROM pg_class
+                       WHERE relname = split_part(wanted, '.', 1)::name AND relkind IN ('r', 'p')
+                         AND relnamespace = (SELECT oid FROM pg_namespace
+                                              WHERE nspname = 'public'::name))
+                AND a.attname = split_part(split_part(wanted, ':', 1), '.', 2)::name
+                AND coalesce(nullif(t.typbasetype, 0), t.oid) = ANY (
+                      CASE split_part(wanted, ':', 2)
+                        WHEN '' THEN ARRAY[t.typbasetype, t.oid]
+                        WHEN 'integer' THEN '{int2, int4, int8}'::regtype[]::oid[]
+                        WHEN 'text' THEN '{text, varchar}'::regtype[]::oid[]
+                        WHEN 'text[]' THEN '{text[], varchar[]}'::regtype[]::oid[]
+                        ELSE ARRAY(SELECT to_regtype(name)::oid
+                                     FROM unnest(string_to_array(split_part(wanted, ':', 2), '|')) AS name)
+                      END)
+             OFFSET 0)
+      ),
+      (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_jobs'::name, wanted,
+                     jobs.owner::regrole)
+         FROM unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[]) AS wanted
+        WHERE jobs.owner IS DISTINCT FROM coalesce(
+                (SELECT proowner FROM pg_proc
+                  WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
+                    AND has_function_privilege(proowner, oid, 'EXECUTE') LIMIT 1),
+                (SELECT relowner FROM pg_class
+                  WHERE relname = wanted AND relnamespace = home
+                    AND has_table_privilege(relowner, oid, 'SELECT')
+                    AND has_table_privilege(relowner, oid, 'UPDATE')
+                    AND (relkind = 'S' OR has_table_privilege(relowner, oid, 'INSERT')
+                                          AND has_table_privilege(relowner, oid, 'DELETE'))))
+        LIMIT 1),
+      (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
+         FROM unnest(ARRAY['ql3_truncated', CASE WHEN true THEN 'ql3_fence' END]::name[]) AS wanted
+        WHERE wanted IS NOT NULL
+          AND NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
+        LIMIT 1),
+      (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
+         FROM pg_trigger AS taken,
+              LATERAL (SELECT taken.tgtype & 4 <> 0) AS sees (inserts),
+              unnest('{ql3_deleted, ql3_deleting, ql3_written, ql3_inserted}'::name[]) AS wanted
+        WHERE taken.tgrelid = jobs.oid AND taken.tgname = 'ql3_taken'
+          AND NOT (wanted = 'ql3_inserted' AND sees.inserts)
+          AND NOT EXISTS (SELECT FROM pg_trigger
+                           WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
+        LIMIT 1),
+      (SELECT 'the table has become a partition or a child of another'
+         FROM pg_trigger JOIN pg_inherits ON inhrelid = tgrelid
+        WHERE tgrelid = jobs.oid AND tgname = 'ql3_inserted' LIMIT 1),
+      (SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'
+                           WHEN a.attname = ANY ('{"id"}'::name[]) THEN 'key column %I has another type'
+                           ELSE 'column %I has another type' END, wanted.name)
+         FROM jsonb_to_recordset('[{"name":"id","types":["int2","int4","int8"]},{"name":"status"},{"name":"attempts"}]'::jsonb) AS wanted (name name, types text[])
+         LEFT JOIN pg_attribute AS a ON a.attrelid = jobs.oid AND a.attname = wanted.name
+        WHERE a.attname IS NULL OR wanted.types IS NOT NULL AND NOT EXISTS (
+                WITH RECURSIVE bases (type) AS (
+                  SELECT a.atttypid UNION SELECT typbasetype FROM bases JOIN pg_type ON oid = type)
+                SELECT FROM bases JOIN pg_type AS t ON t.oid = bases.type
+                 WHERE t.typname::text = ANY (wanted.types))
+        LIMIT 1),
+      (SELECT 'the key of the table is no longer unique'
+        WHERE NOT EXISTS (
+                SELECT FROM pg_index AS i
+                 WHERE indrelid = jobs.oid AND indisunique AND indisvalid AND indpred IS NULL
+                   AND indexprs IS NULL
+                   AND ARRAY(SELECT attname FROM pg_attribute
+                              WHERE attrelid = jobs.oid
+                                AND attnum = ANY (indkey[0:indnkeyatts - 1])) <@ '{"id"}'::name[])));
+  END IF;
+  IF fault IS NOT NULL THEN
+    -- The extension keeps 255 bytes of a message.
+    RAISE object_not_in_prerequisite_state
+      USING MESSAGE = left(fault, 130) || '; repair it with: ql3 attach --kind jobs';
+  END IF;
+END;
+RETURN true;
+END $$;
+
+-- IMMUTABLE makes the planner call this before it inlines the next function, where a missing
+-- column would raise an error without a remedy. The result is never false.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_intact_when_planned() RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ql3_queue_jobs.ql3_jobs_intact(true);
+END $$;
+
+-- A child of a forking pool, such as Celery's or Solid Queue's, can die while its parent and its
+-- wrapper live. The wrapper reports the processes of its tree that have ended, and the database
+-- sessions that no live process can have owned. A job of a live wrapper then has one of two states:
+--
+-- child_exited: the job names the PID of a process that has ended. That is evidence.
+-- child_missing: its process may have ended. The job is unknown until its worker is stopped.
+
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_child_exits (
+  incarnation text COLLATE "C",
+  is_session  boolean,  -- the PID is that of a backend, and not of the worker's process
+  pid         integer,
+  ended_at    timestamptz NOT NULL,
+  PRIMARY KEY (incarnation, is_session, pid)
+);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_child_exits;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_child_exits
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
+
+-- Stores a wrapper's report, and returns whether this source can use reports of sessions.
+-- forks: the worker has a pool of processes.
+-- alive: the PIDs of its tree, or NULL if the wrapper does not list them.
+-- ended: an array of {is_session, pid, age}. Ages are in milliseconds.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_children(
+  tag text, forks boolean, alive integer[], ended jsonb)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET jit = off AS $$
+DECLARE
+  me constant text := tag || '/' || session_user::text;
+  is_useful boolean;
+BEGIN
+  IF cardinality(alive) > 4096 OR jsonb_array_length(ended) > 8192 THEN
+    RAISE program_limit_exceeded USING MESSAGE = 'the report names too many processes';
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_child_exits AS e
+  SELECT me, r.is_session, r.pid, statement_timestamp() - min(r.age) * interval '1 ms'
+    FROM jsonb_to_recordset(ended) AS r (is_session boolean, pid integer, age bigint)
+   WHERE CASE WHEN r.is_session THEN true ELSE false END
+     AND EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                  WHERE id = me AND role = session_user AND ended_at IS NULL)
+   GROUP BY r.is_session, r.pid
+      ON CONFLICT (incarnation, is_session, pid) DO UPDATE SET ended_at = excluded.ended_at;
+  is_useful := FOUND OR false AND alive IS NOT NULL;
+
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET hides_children = forks AND (NOT false OR alive IS NULL),
+         children = CASE WHEN false THEN alive END,
+         children_at = CASE WHEN is_useful THEN statement_timestamp() ELSE children_at END
+   WHERE id = me AND role = session_user AND ended_at IS NULL
+     AND (is_useful OR children IS NOT NULL OR hides_children <> forks);
+  RETURN true;
+END $$;
+
+-- The state of a live wrapper's job, or NULL if nothing suggests that its process has ended.
+-- written_at is the last write to the job by that worker, which shows that it was not lost before.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_child_state(
+  worker text, job_pid integer, job_backend integer, taken_at timestamptz, written_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN (
+    SELECT CASE WHEN job_pid = ANY (i.children) THEN NULL
+                WHEN e.ended_at >= written_at
+                THEN CASE WHEN e.is_session THEN 'child_missing' ELSE 'child_exited' END
+                -- A job that crashes its process at once ends it before the wrapper has seen it.
+                WHEN job_pid <> ALL (i.children) AND taken_at < i.children_at - interval '5 s'
+                THEN 'child_missing' END
+      FROM ql3_queue_jobs.ql3_jobs_incarnations AS i
+      LEFT JOIN ql3_queue_jobs.ql3_jobs_child_exits AS e
+             ON (e.incarnation, e.is_session, e.pid)
+                = (i.id, job_pid IS NULL, coalesce(job_pid, job_backend))
+     WHERE i.id = worker);
+END $$;
+
+-- Part of incarnation_prune. A pool that replaces its children after each job adds many rows. A job
+-- in a crash loop is listed only after an hour, and a job that is unknown can wait for days.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_children() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_child_exits WHERE ended_at < now() - interval '3 hours') THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_child_exits
+     WHERE ended_at < now() - interval '2 hours'
+       AND incarnation NOT IN (SELECT job.incarnation FROM ql3_queue_jobs.ql3_jobs_source AS job
+                                WHERE job.incarnation_state IN ('child_exited', 'child_missing'));
+  END IF;
+END $$;
+
+-- Running jobs. PostgreSQL does not track what a function's body names, so this blocks no change
+-- to the queue's tables. The planner inlines it, which a SET clause would prevent. ql3 reads it
+-- with pg_catalog as the search path.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_running_jobs(intact boolean)
+RETURNS TABLE (
+  id pg_catalog.int8, run_id bigint, status text, created_at timestamptz, lost_at timestamptz,
+  started_at timestamptz, job_kind text, ql3_advice text,
+  incarnation text, incarnation_state text, incarnation_status integer, incarnation_host text)
+LANGUAGE sql STABLE AS $$
+SELECT a.id,
+       CASE WHEN r.is_current THEN a.generation::text::bigint ELSE -j.xmin::text::bigint END,
+       'running'::text,
+       a.taken_at,
+       a.taken_at,
+       coalesce(a.joined_at, a.taken_at),
+       CASE WHEN false THEN ql3_queue_jobs.ql3_jobs_job_type(a.id::text, a.keys) END,
+       CASE WHEN d.doubt IS NOT NULL THEN ql3_queue_jobs.ql3_jobs_advice(d.doubt, a.changed) END,
+       CASE WHEN d.doubt IS NULL THEN h.holder END,
+       CASE WHEN d.doubt IS NOT NULL THEN NULL
+            WHEN h.written_at > i.incarnation_ended_at THEN 'lapsed'
+            ELSE coalesce(c.state, i.incarnation_state) END,
+       CASE WHEN d.doubt IS NULL AND s.is_dead THEN i.incarnation_status END,
+       i.incarnation_host
+  FROM (SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, changed,
+               joined_at, deaths, taker, edits, time_zone, backend
+          FROM ql3_queue_jobs.ql3_jobs_attempts
+        UNION ALL
+        SELECT j."id"::pg_catalog.int8, NULL::pg_catalog.text[], NULL, NULL, ql3_queue_jobs.ql3_jobs_attached_at(), NULL, NULL, NULL, NULL, NULL, 0,
+               NULL, NULL, NULL, NULL
+          FROM "public"."jobs" AS j
+         WHERE ql3_queue_jobs.ql3_jobs_may_scan() AND (j."status" OPERATOR(pg_catalog.=) 'running')
+           AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a WHERE a.id = j."id"::pg_catalog.int8)) AS a
+ CROSS JOIN LATERAL (SELECT j.xmin FROM "public"."jobs" AS j
+                      WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8 AND CASE WHEN (j."status" OPERATOR(pg_catalog.=) 'running') THEN true ELSE false END
+                     OFFSET 0) AS j (xmin)
+ CROSS JOIN LATERAL (SELECT a.holders IS NOT NULL AND j.xmin = a.row_xmin,
+                            CASE WHEN cardinality(a.holders) = 1 THEN 1
+                                 ELSE ql3_queue_jobs.ql3_jobs_deciding_holder(a.holders, a.written_at) END
+                    ) AS r (is_current, place)
+ CROSS JOIN LATERAL (SELECT a.holders[r.place], a.written_at[r.place]) AS h (holder, written_at)
+  LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnation_states AS i ON i.incarnation = h.holder
+ CROSS JOIN LATERAL (SELECT CASE WHEN i.incarnation_reports_children AND i.incarnation_state = 'running' AND cardinality(a.holders) = 1
+                                 THEN ql3_queue_jobs.ql3_jobs_child_state(
+                                        h.holder, ql3_queue_jobs.ql3_jobs_job_pid(a.id::text, a.keys),
+                                        CASE WHEN h.holder = a.taker THEN a.backend END,
+                                        a.taken_at, h.written_at) END) AS c (state)
+ CROSS JOIN LATERAL (SELECT i.incarnation_state IN ('exited', 'expired', 'presumed')
+                            AND h.written_at <= i.incarnation_ended_at
+                            OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
+ CROSS JOIN LATERAL (SELECT CASE
+         WHEN NOT r.is_current THEN 'unseen'
+         WHEN h.holder = '' THEN a.cause
+         WHEN s.is_dead IS NOT TRUE THEN CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
+              THEN ql3_queue_jobs.ql3_jobs_shared_doubt(a.taker, a.holders, a.edits, a.taken_at) END
+         WHEN a.edits IS NOT NULL AND CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
+              THEN ql3_queue_jobs.ql3_jobs_shared_doubt(a.taker, a.holders, a.edits, a.taken_at) END IS NOT NULL THEN CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
+              THEN ql3_queue_jobs.ql3_jobs_shared_doubt(a.taker, a.holders, a.edits, a.taken_at) END
+         WHEN NOT coalesce((SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings), i.incarnation_status IS DISTINCT FROM 0) THEN 'handoff'
+         WHEN (SELECT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_counter_limits())) AND ql3_queue_jobs.ql3_jobs_used_up(a.id::text, a.keys, false) IS NOT NULL THEN 'used up: ' || ql3_queue_jobs.ql3_jobs_used_up(a.id::text, a.keys, false)
+         WHEN NOT true AND (a.deaths + 1 >= 5 OR (SELECT ql3_queue_jobs.ql3_jobs_has_stops()))
+         THEN ql3_queue_jobs.ql3_jobs_limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END
+                    OFFSET 0) AS d (doubt)
+ WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
+    OR a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second' <= statement_timestamp()
+$$;
+
+
+-- "ql3 run --presume-dead": a wrapper that never freezes its worker, and may be presumed dead by
+-- another wrapper of its role, the witness. There are two rules:
+--
+-- closed: the wrapper's session and all tagged sessions have been gone for a tenth of presume_after,
+-- and at least 7 seconds.
+-- silent: for presume_after, the wrapper has not renewed and no tagged session has made a request.
+--
+-- Time is measured on the clock of the wrapper's route, and test connections must have shown that
+-- the wrapper could get in. A renewal revokes a presumption. Once a job has been requeued on it,
+-- the wrapper must kill its worker instead.
+
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  DROP COLUMN IF EXISTS closed_at,
+  -- Its last gap in renewals began with the loss of its connection.
+  ADD COLUMN IF NOT EXISTS lost_session     boolean NOT NULL DEFAULT true,
+  -- Why its last test connection failed
+  ADD COLUMN IF NOT EXISTS refusal          text CHECK (refusal IN ('login', 'connection')),
+  ADD COLUMN IF NOT EXISTS has_own_pool     boolean,      -- its pooler runs on its own host
+  -- What witnesses have noted since its last renewal
+  ADD COLUMN IF NOT EXISTS worker_active_at timestamptz,  -- the last request of a tagged session
+  ADD COLUMN IF NOT EXISTS heard_clock      interval,     -- the route's clock when it fell silent
+  ADD COLUMN IF NOT EXISTS closed_clock     interval,     -- and when its sessions were gone
+  ADD COLUMN IF NOT EXISTS open_sessions    integer[],    -- those that a requeue terminates
+  ADD COLUMN IF NOT EXISTS presumption_used boolean NOT NULL DEFAULT false;
+
+-- The advisory lock that a requeue holds while it waits for a witness to terminate sessions.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_requeue_key(worker text, presumed_at timestamptz)
+RETURNS bigint LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+  SELECT hashtextextended(worker, (date_part('epoch', presumed_at) * 1e6)::bigint)
+$$;
+
+-- The clocks on which the silence of a wrapper is measured; see presume.sql. A role has two routes
+-- to the server, the direct one and the one through a pooler. A route's clock advances while some
+-- wrapper reports over it, so an outage does not count, and the time of short-lived wrappers adds up.
+--
+-- Witnesses take turns, so that a renewal costs the same however many wrappers there are.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_witness_turns (
+  role     name,
+  pooled   boolean,
+  taken_at timestamptz NOT NULL,
+  PRIMARY KEY (role, pooled)
+);
+ALTER TABLE ql3_queue_jobs.ql3_jobs_witness_turns
+  DROP COLUMN IF EXISTS steadiest,
+  DROP COLUMN IF EXISTS steadiest_at,
+  ADD COLUMN IF NOT EXISTS clock         interval NOT NULL DEFAULT '0',
+  ADD COLUMN IF NOT EXISTS counted_at    timestamptz NOT NULL DEFAULT now(),  -- when it read so
+  ADD COLUMN IF NOT EXISTS running_since timestamptz NOT NULL DEFAULT now(),  -- its last standstill
+  -- The clock at the first and the last of a series of test connections that all succeeded
+  ADD COLUMN IF NOT EXISTS first_entry   interval,
+  ADD COLUMN IF NOT EXISTS last_entry    interval,
+  ADD COLUMN IF NOT EXISTS refused_at    timestamptz,  -- the last test connection failed then
+  ADD COLUMN IF NOT EXISTS jammed_at     timestamptz;  -- one failed that was expected to succeed
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_witness_turns;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_witness_turns
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
+
+-- Renews as incarnation_renew does, whose results released wrappers rely on. There is one more
+-- result, 'forfeited'. `is_witness` asks the caller to take its turn; see witness.sql.
+--
+-- patience: the argument of --presume-dead, or NULL.
+-- direct: the end of the caller's session would show that its container has ended.
+-- reconnected: the caller has lost its connection since its last renewal.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_attend(
+  tag text, will_freeze boolean, patience interval, direct boolean, saw_tag boolean,
+  reconnected boolean, OUT result text, OUT is_witness boolean)
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+DECLARE
+  own_backend constant integer := CASE WHEN direct AND patience IS NOT NULL THEN pg_backend_pid() END;
+  me record;
+  moment timestamptz;
+  was_away boolean;
+BEGIN
+  is_witness := false;
+  IF patience < '12 seconds' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'a worker is presumed dead after at least 12 seconds';
+  END IF;
+  SELECT * INTO me FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     FOR UPDATE;
+  moment := clock_timestamp();
+  was_away := me.server_started IS NOT NULL
+              AND (reconnected OR me.renewed_at < moment - me.lease / 3);
+  -- The server's time may step back, so a renewal erases what witnesses noted instead of outdating it.
+  IF FOUND AND (was_away OR coalesce(me.presumed_on, me.heard_at, me.presumed_at) IS NOT NULL
+                OR (me.presume_after, me.backend, me.tag_seen)
+                   IS DISTINCT FROM (patience, own_backend, saw_tag)) THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+       SET presume_after = patience, backend = own_backend, tag_seen = saw_tag,
+           heard_at = NULL, heard_clock = NULL, closed_clock = NULL, worker_active_at = NULL,
+           presumed_at = NULL, presumed_by = NULL, presumed_on = NULL,
+           open_sessions = NULL, presumption_used = false,
+           steady_since = CASE WHEN was_away THEN moment ELSE steady_since END,
+           away_since = CASE WHEN was_away THEN renewed_at ELSE away_since END,
+           returned_at = CASE WHEN was_away THEN moment ELSE returned_at END,
+           lost_session = CASE WHEN was_away THEN reconnected ELSE lost_session END,
+           -- PgBouncer's application_name_add_host appends the address of its client.
+           has_own_pool = pooled AND NOT inet_client_addr() <<= ANY ('{127.0.0.0/8,::1}')
+                          AND substring(current_setting('application_name')
+                                        FROM ' - [[]?(unix|[0-9a-f.:]+(?=[]]?:[0-9]+$))')
+                              IN ('unix', '127.0.0.1', '::1', host(inet_client_addr()))
+     WHERE id = me.id;
+  END IF;
+
+  result := ql3_queue_jobs.ql3_jobs_incarnation_renew(tag, will_freeze);
+  IF me.forfeited THEN
+    result := 'forfeited';
+  END IF;
+  IF patience IS NULL OR result NOT IN ('renewed', 'release') THEN
+    RETURN;
+  END IF;
+
+  -- A wrapper with an outdated password can prove nothing, so it leaves the turns to the others.
+  moment := clock_timestamp();
+  UPDATE ql3_queue_jobs.ql3_jobs_witness_turns
+     SET taken_at = moment
+   WHERE (role, pooled) = (SELECT role, pooled FROM ql3_queue_jobs.ql3_jobs_witness_turns
+                            WHERE role = session_user AND pooled = me.pooled
+                              AND abs(date_part('epoch', moment - taken_at))
+                                  > CASE WHEN me.refusal IS NULL THEN 1 ELSE 3 END
+                              FOR UPDATE SKIP LOCKED);
+  is_witness := FOUND;
+  IF is_witness THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_advance_clocks(me.id, reconnected);
+  ELSIF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_witness_turns
+                     WHERE role = session_user AND pooled = me.pooled) THEN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_witness_turns (role, pooled, taken_at)
+    VALUES (session_user, me.pooled, moment) ON CONFLICT DO NOTHING;
+    is_witness := true;
+  END IF;
+END $$;
+
+-- Counts the time since the last turn. Of a gap of more than 4 s, only the part counts in which this
+-- witness has renewed steadily. A pooled witness also shows that the server is up, so it advances
+-- both clocks. A direct one would not notice that a pooler is down, or that its pool is full.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_advance_clocks(witness text, reconnected boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  me record;
+  route record;
+  counts_from timestamptz;
+BEGIN
+  SELECT pooled, renewed_at, steady_since INTO me FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = witness;
+  FOR route IN
+    SELECT pooled, counted_at, abs(date_part('epoch', me.renewed_at - counted_at)) > 4 AS stood_still
+      FROM ql3_queue_jobs.ql3_jobs_witness_turns
+     WHERE role = session_user AND pooled <= me.pooled
+       AND counted_at NOT BETWEEN me.renewed_at AND me.renewed_at + interval '4 s'
+       FOR UPDATE SKIP LOCKED
+  LOOP
+    counts_from := least(me.renewed_at,
+                         greatest(route.counted_at, CASE WHEN route.stood_still THEN me.steady_since END));
+    UPDATE ql3_queue_jobs.ql3_jobs_witness_turns
+       SET clock = clock + (me.renewed_at - counts_from), counted_at = me.renewed_at,
+           running_since = CASE WHEN route.stood_still THEN counts_from ELSE running_since END,
+           -- After an outage, a wrapper needs the time of a new series to get in.
+           first_entry = CASE WHEN NOT (route.stood_still AND reconnected) THEN first_entry END
+     WHERE role = session_user AND pooled = route.pooled;
+  END LOOP;
+END $$;
+
+-- Records a wrapper's test connection. After a success, that connection makes the call with NULL.
+-- Otherwise the wrapper's usual one does, with 'login' if the login was rejected, or 'connection'.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_entry(tag text, failure text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+BEGIN
+  SELECT id, pooled, refusal INTO me FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF me.refusal IS DISTINCT FROM failure THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET refusal = failure WHERE id = me.id;
+  END IF;
+  UPDATE ql3_queue_jobs.ql3_jobs_witness_turns
+     SET first_entry = CASE WHEN failure IS NOT NULL THEN NULL
+                            WHEN last_entry > clock - interval '5 s' THEN coalesce(first_entry, clock)
+                            ELSE clock END,
+         last_entry = CASE WHEN failure IS NULL THEN clock END,
+         refused_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() END,
+         -- A wrapper's repeated failures, as with a broken resolver, and its outdated password say
+         -- nothing about the others.
+         jammed_at = CASE WHEN failure = 'connection' AND me.refusal IS NULL THEN clock_timestamp()
+                          ELSE jammed_at END
+   WHERE role = session_user AND pooled = me.pooled;
+END $$;
+
+-- The turn of a witness, which applies the rules of presume.sql to the other wrappers of its role.
+
+-- The time for which all sessions must have been gone, given the argument of --presume-dead.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_closed_window(patience interval) RETURNS interval
+LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(patience OPERATOR(pg_catalog./) 10, '7 s') $$;
+
+-- Applies the rules to what a witness has seen: the sessions of its role, the last request under
+-- each tag, and whether the limits on connections seem to be reached. A witness of release 1.3.0
+-- makes no test connections, and passes false as `can_test`.
+--
+-- Returns each incarnation that is late. `due` is the time at which a rule will apply, or NULL if
+-- it is presumed dead. `needs_entry` asks the witness for a test connection.
+DROP FUNCTION IF EXISTS
+  ql3_queue_jobs.ql3_jobs_incarnation_presume(text, integer[], text[], timestamptz[], boolean);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_presume(
+  tag text, backends integer[], tags text[], activity timestamptz[], seems_full boolean,
+  can_test boolean)
+RETURNS TABLE (late_tag text, due timestamptz, needs_entry boolean, late_pooled boolean,
+               late_addr inet, late_started timestamptz)
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET enable_nestloop = off
+SET jit = off AS $$
+DECLARE
+  moment constant timestamptz := statement_timestamp();
+  me record;
+  late record;
+  locked_out boolean;
+  heard timestamptz;
+  silent_from interval;
+  closed_from interval;
+  closed_due timestamptz;
+  rule text;
+BEGIN
+  -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
+  -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
+  SELECT i.*, route.taken_at >= i.renewed_at AS has_turn,
+         (route.last_entry - route.first_entry >= interval '4 s'
+          AND route.clock - route.last_entry <= interval '4 s') IS TRUE AS has_entered
+    INTO me
+    FROM ql3_queue_jobs.ql3_jobs_incarnations AS i JOIN ql3_queue_jobs.ql3_jobs_witness_turns AS route USING (role, pooled)
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     AND presume_after IS NOT NULL AND server_started = pg_postmaster_start_time()
+     AND moment BETWEEN renewed_at AND renewed_at + lease / 3;
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+
+  FOR late IN
+    WITH returned AS MATERIALIZED (
+      SELECT away_since, returned_at, lost_session FROM ql3_queue_jobs.ql3_jobs_incarnations
+       WHERE role = session_user AND returned_at BETWEEN moment - interval '1 minute' AND moment)
+    SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since, route.jammed_at,
+           route.clock + (moment - route.counted_at) AS clock,
+           route.refused_at > moment - interval '10 s' AS is_refused,
+           -- After the restart of a starved server, wrappers come back over minutes. One that went
+           -- away together with this one shows that the outage is not over. A wrapper under a CPU
+           -- limit is often away for a few seconds, which shows nothing.
+           (SELECT max(r.returned_at) FROM returned AS r
+             WHERE r.returned_at > i.renewed_at AND r.away_since < i.renewed_at + interval '6 s'
+               AND r.returned_at > r.away_since + interval '10 s') AS other_returned_at,
+           i.backend IS NOT NULL AND EXISTS (
+             SELECT FROM returned AS r
+              WHERE r.returned_at > i.renewed_at AND r.away_since < i.renewed_at + interval '6 s'
+                AND r.lost_session) AS shared_a_break
+      FROM ql3_queue_jobs.ql3_jobs_incarnations AS i
+      JOIN ql3_queue_jobs.ql3_jobs_witness_turns AS route USING (role, pooled)
+      LEFT JOIN unnest(backends) AS s (pid) ON s.pid = i.backend
+      LEFT JOIN unnest(tags, activity) AS t (tag, active_at) ON t.tag = left(i.id, 20)
+     WHERE i.role = session_user AND i.ended_at IS NULL AND i.presume_after IS NOT NULL
+       -- A direct witness does not notice that a pooler is down, or that its pool is full.
+       AND (me.pooled OR NOT i.pooled)
+       AND abs(date_part('epoch', moment - route.counted_at)) <= 4
+       AND i.renewed_at < moment
+       AND (i.renewed_at < moment - interval '3 s' OR i.backend IS NOT NULL AND s.pid IS NULL)
+       AND (NOT (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time())) OR t.active_at > i.presumed_at
+            OR i.open_sessions IS NOT NULL AND (t.tag IS NOT NULL OR NOT i.presumption_used))
+  LOOP
+    late_tag := left(late.id, 20);
+    late_pooled := late.pooled;
+    late_addr := late.client_addr;
+    late_started := late.started_at;
+    due := NULL;
+    needs_entry := false;
+    IF late.presumed_at >= coalesce(late.active_at, '-infinity')
+       AND (late.forfeited OR late.presumed_on = me.server_started) THEN
+      RETURN NEXT;  -- only for its open sessions
+      CONTINUE;
+    END IF;
+
+    -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
+    -- estimate serves where no test connection takes that wrapper's route.
+    locked_out := seems_full AND (me.pooled OR NOT can_test)
+                  AND NOT late.has_session AND NOT late.pooled;
+    -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
+    -- failed test starts the time again. So does the turn of a wrapper whose last test has failed,
+    -- because it gets a turn only if no other one reports.
+    locked_out := locked_out
+                  OR (late.jammed_at > greatest(late.renewed_at, late.heard_at)
+                      AND late.jammed_at <= moment
+                      OR me.refusal = 'connection' AND me.has_turn AND me.pooled = late.pooled) IS TRUE;
+    -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
+    heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
+                      CASE WHEN locked_out THEN moment END);
+    IF heard <= late.renewed_at THEN
+      heard := NULL;
+    END IF;
+    -- A failover can lose the last renewals, so readings count only on the server that took them.
+    IF (heard, me.server_started) IS NOT DISTINCT FROM (late.heard_at, late.presumed_on)
+       AND (heard > moment) IS NOT TRUE THEN
+      silent_from := late.heard_clock;
+    ELSE
+      silent_from := NULL;
+    END IF;
+    silent_from := coalesce(silent_from, late.clock - greatest(
+      '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+
+    -- If others lost their sessions too, as when a shared NAT gateway restarts, the close says
+    -- nothing about this container.
+    IF late.shared_a_break THEN
+      late.backend := NULL;
+    END IF;
+    -- A restart or a failover closes every session, and so does a break that the witness shared.
+    -- A single worker's successor has no earlier renewals, and counts if it connected at once.
+    closed_from := NULL;
+    IF late.backend IS NOT NULL AND NOT late.has_session AND late.active_at IS NULL
+       AND NOT locked_out AND late.server_started = me.server_started THEN
+      closed_from := coalesce(late.closed_clock, CASE
+        WHEN me.steady_since < greatest(late.renewed_at, me.started_at + interval '5 s') THEN late.clock END);
+    END IF;
+
+    closed_due := moment + ql3_queue_jobs.ql3_jobs_closed_window(late.presume_after) - (late.clock - closed_from);
+    due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
+    -- After a failed test they go on, so that the time counts from the end of the trouble.
+    needs_entry := me.has_turn
+                   AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at) IS TRUE;
+    rule := CASE WHEN can_test AND NOT me.has_entered OR late.is_refused THEN NULL
+                 WHEN closed_due <= moment THEN 'closed'
+                 WHEN due <= moment THEN 'silent' END;
+
+    IF rule IS NOT NULL OR late.presumed_at IS NOT NULL
+       OR (heard, silent_from, closed_from, me.server_started) IS DISTINCT FROM
+          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on)
+       OR late.shared_a_break THEN
+      UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+         SET heard_at = heard, heard_clock = silent_from, closed_clock = closed_from,
+             worker_active_at = greatest(worker_active_at, late.active_at), backend = late.backend,
+             presumed_by = rule, presumed_at = CASE WHEN rule IS NOT NULL THEN moment END,
+             presumed_on = me.server_started, open_sessions = NULL, presumption_used = false
+       WHERE id = (SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+                    WHERE id = late.id AND ended_at IS NULL
+                      AND (renewed_at, heard_at, closed_clock, presumed_at) IS NOT DISTINCT FROM
+                          (late.renewed_at, late.heard_at, late.closed_clock, late.presumed_at)
+                      FOR UPDATE SKIP LOCKED);
+      CONTINUE WHEN NOT FOUND;
+    END IF;
+    IF rule IS NOT NULL THEN
+      due := NULL;
+      needs_entry := false;
+      NOTIFY ql3_incarnation;
+    END IF;
+    RETURN NEXT;
+  END LOOP;
+END $$;
+
+-- Takes the sessions in which a presumed worker has a transaction open. Returns those to terminate,
+-- which are none unless a requeue has been made or waits in presumption_holds. That requeue's
+-- evidence names them. `is_fresh`: a requeue is likely to come at any moment.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_doomed(
+  late_tag text, held integer[], OUT doomed integer[], OUT is_fresh boolean)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  late record;
+BEGIN
+  SELECT id, presumed_at, open_sessions, presumption_used INTO late FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = late_tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL
+     AND (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time()));
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  is_fresh := held <> '{}' AND late.presumed_at > clock_timestamp() - interval '3 s';
+  IF late.presumption_used
+     OR NOT pg_try_advisory_xact_lock_shared(ql3_queue_jobs.ql3_jobs_requeue_key(late.id, late.presumed_at)) THEN
+    doomed := ARRAY(SELECT unnest(held) INTERSECT SELECT unnest(late.open_sessions));
+  ELSIF late.open_sessions IS DISTINCT FROM nullif(held, '{}') THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET open_sessions = nullif(held, '{}')
+     WHERE id = (SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+                  WHERE id = late.id AND presumed_at = late.presumed_at AND NOT presumption_used
+                    FOR UPDATE SKIP LOCKED);
+  END IF;
+END $$;
+
+-- One turn of a witness. Runs with the caller's privileges, which show the sessions of its role.
+-- wait_ms: when the caller should call again, or NULL if it need not before its next turn.
+-- terminated: the sessions that it has terminated, each as "PID of worker TAG".
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_turn(
+  tag text, can_test boolean, OUT wait_ms bigint, OUT needs_entry boolean, OUT terminated text[])
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  callers_role constant text := current_setting('role');
+  sessions record;
+  tagged record;
+  late record;
+  held integer[];
+  fate record;
+  backend integer;
+  next_due timestamptz;
+BEGIN
+  needs_entry := false;
+  -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
+  PERFORM set_config('role', 'none', true);
+  SELECT coalesce(array_agg(pid) FILTER (WHERE usename = session_user), '{}') AS backends,
+         (count(*) >= current_setting('max_connections')::integer
+                      - current_setting('superuser_reserved_connections')::integer
+                      - coalesce(current_setting('reserved_connections', true)::integer, 0)
+          OR count(*) FILTER (WHERE usename = session_user)
+             >= (SELECT nullif(rolconnlimit, -1) FROM pg_roles WHERE rolname = session_user)
+          OR count(*) FILTER (WHERE datname = current_database())
+             >= (SELECT nullif(datconnlimit, -1) FROM pg_database WHERE datname = current_database())
+         ) IS TRUE AS seems_full
+    INTO sessions
+    FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL;
+  -- Only a client's request is a sign of life. A lost host's session stays active in a long query,
+  -- a COPY or a lock wait. Without track_activities, a request may come at any time.
+  SELECT array_agg(name) AS tags, array_agg(active_at) AS activity,
+         array_agg(name) FILTER (WHERE in_transaction) AS in_transaction
+    INTO tagged
+    FROM (SELECT left(application_name, 20),
+                 max(CASE WHEN state = 'disabled' THEN statement_timestamp()
+                          ELSE greatest(backend_start, query_start) END),
+                 bool_or(xact_start IS NOT NULL)
+            FROM pg_stat_activity
+           WHERE application_name LIKE 'ql3:%' AND usename = session_user
+             AND datname = current_database()
+           GROUP BY 1) AS t (name, active_at, in_transaction);
+  PERFORM set_config('role', callers_role, true);
+
+  FOR late IN
+    SELECT * FROM ql3_queue_jobs.ql3_jobs_incarnation_presume(tag, sessions.backends, tagged.tags, tagged.activity,
+                                                      sessions.seems_full, can_test)
+  LOOP
+    needs_entry := needs_entry OR late.needs_entry;
+    IF late.due > statement_timestamp() THEN
+      next_due := least(next_due, late.due);
+    END IF;
+    CONTINUE WHEN late.due IS NOT NULL;
+
+    -- A lost host's open transaction would keep the job's lock until the server's keepalive fails,
+    -- which takes two hours. The sessions are the worker's by the rules of a release.
+    held := '{}';
+    IF late.late_tag = ANY (tagged.in_transaction) THEN
+      PERFORM set_config('role', 'none', true);
+      held := ARRAY(
+        SELECT pid FROM pg_stat_activity
+         WHERE usename = session_user AND datname = current_database() AND xact_start IS NOT NULL
+           AND backend_type = 'client backend'
+           AND (application_name LIKE late.late_tag || ' - %'
+                OR application_name = late.late_tag AND NOT late.late_pooled
+                   AND client_addr IS NOT DISTINCT FROM late.late_addr
+                   AND backend_start >= late.late_started)
+         ORDER BY pid);
+      PERFORM set_config('role', callers_role, true);
+    END IF;
+    fate := ql3_queue_jobs.ql3_jobs_incarnation_doomed(late.late_tag, held);
+    IF fate.is_fresh OR fate.doomed <> '{}' THEN
+      next_due := statement_timestamp();
+    END IF;
+
+    PERFORM set_config('role', 'none', true);
+    FOREACH backend IN ARRAY coalesce(fate.doomed, '{}') LOOP
+      BEGIN
+        IF pg_terminate_backend(backend) THEN
+          terminated := terminated || format('%s of worker %s', backend, late.late_tag);
+          RAISE LOG 'ql3 terminated session % of worker %, which is presumed dead', backend, late.late_tag;
+        END IF;
+      EXCEPTION WHEN insufficient_privilege THEN
+        next_due := NULL;  -- the job waits until the session ends by itself
+      END;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+  END LOOP;
+  wait_ms := ceil(date_part('epoch', next_due - clock_timestamp()) * 1000);
+END $$;
+
+-- The turn of a wrapper of release 1.3.0.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_witness(tag text) RETURNS bigint
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (ql3_queue_jobs.ql3_jobs_incarnation_turn(tag, false)).wait_ms;
+END $$;
+
+-- A transition calls this first if its verdict rests on a presumption. The row locks order it with
+-- a renewal: either the wrapper is back and the job stays, or the wrapper will learn of the requeue.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_presumption_holds(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  attempt record;
+  presumed text[];
+  standing bigint;
+  worker record;
+  blockers integer[] := '{}';
+BEGIN
+  attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at);
+  IF attempt.holder_state IS DISTINCT FROM 'presumed' THEN
+    RETURN false;
+  END IF;
+  presumed := ARRAY(SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+                     WHERE id = ANY ((SELECT holders FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = judged_id::pg_catalog.int8)::text[]) AND released_at IS NULL);
+  SELECT count(*) INTO standing
+    FROM (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+           WHERE id = ANY (presumed) AND ended_at IS NULL
+             AND (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time()))
+           ORDER BY id FOR UPDATE) AS locked;
+  PERFORM set_config('ql3_preset.worker_0_presumed', presumed::text, true);
+  IF standing <> cardinality(presumed) OR standing = 0 THEN
+    RETURN false;
+  END IF;
+
+  -- Only the worker's role may be able to terminate its sessions, so a witness does that. The wait
+  -- is shorter than a supervisor's statement timeout.
+  FOR worker IN
+    SELECT id, presumed_at, open_sessions FROM ql3_queue_jobs.ql3_jobs_incarnations
+     WHERE id = ANY (presumed) AND open_sessions IS NOT NULL AND NOT presumption_used ORDER BY id
+  LOOP
+    PERFORM pg_advisory_xact_lock(ql3_queue_jobs.ql3_jobs_requeue_key(worker.id, worker.presumed_at));
+    blockers := blockers || worker.open_sessions;
+  END LOOP;
+  WHILE blockers <> '{}' AND clock_timestamp() < statement_timestamp() + interval '2.5 s' LOOP
+    PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
+    blockers := ARRAY(SELECT pid FROM pg_stat_activity WHERE pid = ANY (blockers));
+  END LOOP;
+  RETURN true;
+END $$;
+
+-- The transition calls this once it has changed the job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_presumption_used() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET forfeited = true, presumption_used = true
+   WHERE id = ANY (current_setting('ql3_preset.worker_0_presumed')::text[]) AND NOT presumption_used;
+END $$;
+
+-- The source's column incarnation_silence, for a job whose state is 'lapsed' or 'presumed'.
+-- since: the wrapper's last renewal.
+-- awaits: what would end the doubt: 'release', 'lease', 'presumption' or 'operator'.
+-- after: the seconds of silence that this takes. witness: whether another wrapper can do it.
+-- refused: the witnesses cannot open a test connection, and so presume nothing.
+-- rule: the rule of a presumption. closed_for: the seconds that the rule "closed" takes.
+-- sessions: the PIDs of the sessions that a requeue terminates.
+-- sole: the job cannot be running outside the wrapper's container, and nothing else holds it back.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_silence(worker text, state text, sole boolean)
+RETURNS jsonb LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET TimeZone = 'UTC' SET jit = off AS $$
+DECLARE
+  i record;
+  facts jsonb;
+BEGIN
+  SELECT *, (presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time())) AS is_presumed
+    INTO i FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = worker;
+  IF NOT FOUND THEN
+    RETURN NULL;
+  END IF;
+  facts := jsonb_build_object('since', i.renewed_at, 'sole', sole);
+  IF state = 'presumed' THEN
+    RETURN facts || jsonb_build_object(
+      'rule', i.presumed_by, 'after', ceil(extract(epoch FROM i.presume_after))::integer,
+      'closed_for', floor(extract(epoch FROM ql3_queue_jobs.ql3_jobs_closed_window(i.presume_after)))::integer,
+      'sessions', coalesce(i.open_sessions, '{}'));
+  ELSIF i.released_at IS NOT NULL OR i.is_presumed THEN
+    -- The job was taken after the end, by a process that has outlived its wrapper.
+    RETURN facts || '{"awaits": "operator", "outlived": true, "sole": false}';
+  ELSIF i.ended_at IS NOT NULL THEN
+    RETURN facts || '{"awaits": "release", "sole": false}';
+  ELSIF i.freezes THEN
+    RETURN facts || jsonb_build_object(
+      'awaits', 'lease', 'after', ceil(extract(epoch FROM i.lease * 1.5))::integer,
+      'witness', EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                          WHERE role = i.role AND ended_at IS NULL
+                            AND renewed_at + lease / 2 > statement_timestamp()));
+  ELSIF i.presume_after IS NOT NULL THEN
+    RETURN (
+      SELECT facts || jsonb_build_object(
+               'awaits', 'presumption', 'after', ceil(extract(epoch FROM i.presume_after))::integer,
+               'witness', count(*) > 0 AND bool_or(is_refused) IS NOT TRUE,
+               'refused', bool_or(is_refused) IS TRUE)
+        FROM ql3_queue_jobs.ql3_jobs_witness_turns,
+             LATERAL (SELECT refused_at > statement_timestamp() - interval '10 s') AS t (is_refused)
+       WHERE role = i.role AND (pooled OR NOT i.pooled)
+         AND taken_at > statement_timestamp() - interval '10 s');
+  END IF;
+  RETURN facts || '{"awaits": "operator"}';
+END $$;
+
+-- A worker that dies soon after a SIGTERM or SIGINT to its wrapper was shut down, as in a deploy.
+-- The source reports that, the supervisor puts it into its evidence, and deaths.sql counts it.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  -- If the wrapper renews after this time, the worker has survived the signal.
+  ADD COLUMN IF NOT EXISTS shutdown_until timestamptz;
+
+-- The wrapper calls this when the signal arrives, because it may soon be killed with its container.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_shutdown(tag text, time_left interval)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET shutdown_until = clock_timestamp() + time_left
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
+-- The incarnations whose end is a shutdown. SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV are crashes
+-- whenever they come.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_shut_down() RETURNS SETOF text
+LANGUAGE plpgsql STABLE ROWS 10 SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
+                WHERE renewed_at <= shutdown_until
+                  AND (wait_status & 127 IN (4, 6, 7, 8, 11)) IS NOT TRUE;
+END $$;
+
+-- Whether the end of a wrapper's container would show that this job of it can be requeued.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_is_sole_holder(job_id anyelement, worker text)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT NOT ((SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings) IS FALSE OR EXISTS (
+         SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a, unnest(a.holders) AS other
+          WHERE a.id = job.id AND other IS DISTINCT FROM job.incarnation
+            AND (cardinality(a.holders) > 1 OR other <> a.taker)
+            AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                             WHERE id = other AND released_at IS NOT NULL))) AND NOT EXISTS (
+         SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+          WHERE a.id = job.id
+            AND (NOT true
+                 AND ql3_queue_jobs.ql3_jobs_limit_doubt(job.incarnation, a.id::text, a.taken_at, a.deaths) IS NOT NULL
+                 OR a.deaths > 0 AND a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second' > statement_timestamp())) FROM (SELECT job_id, worker) AS job (id, incarnation));
+END $$;
+
+CREATE OR REPLACE VIEW ql3_queue_jobs.ql3_jobs_source AS
+SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
+               THEN ql3_queue_jobs.ql3_jobs_silence(incarnation, incarnation_state,
+                                            ql3_queue_jobs.ql3_jobs_is_sole_holder(id, incarnation))
+                    || CASE WHEN incarnation IN (SELECT ql3_queue_jobs.ql3_jobs_shut_down())
+                            THEN '{"shutdown": true}'::jsonb ELSE '{}' END
+               WHEN incarnation IN (SELECT ql3_queue_jobs.ql3_jobs_shut_down()) THEN '{"shutdown": true}'
+          END AS incarnation_silence
+  FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
+ WHERE (SELECT ql3_queue_jobs.ql3_jobs_intact(false));
+
+-- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
+-- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+
+-- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  ADD COLUMN IF NOT EXISTS stoppable boolean NOT NULL DEFAULT false;
+
+-- A row is kept for 30 days. It has no job if the worker was stopped for a job of another queue.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_stops (
+  request      uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  incarnation  text COLLATE "C" NOT NULL,
+  job_id       text COLLATE "C",
+  run_id       text,
+  lost_at      timestamptz,
+  grace        interval,
+  automatic    boolean NOT NULL DEFAULT false,
+  requested_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+  expires_at   timestamptz,  -- unless the wrapper has accepted it by then
+  accepted_at  timestamptz,
+  outcome      text CHECK (outcome IN ('cancelled', 'requeued', 'discarded'))
+);
+-- The job has overrun --max-runtime before, and does not run again.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
+CREATE INDEX IF NOT EXISTS ql3_jobs_stops_incarnation ON ql3_queue_jobs.ql3_jobs_stops (incarnation);
+
+DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_stops;
+CREATE TRIGGER ql3_guard
+  BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_stops
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
+
+-- The source's row for an attempt. All columns are NULL if the attempt has ended. The result type
+-- is not the view's, which would keep a later attach from replacing the view.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_attempt(
+  job_id text, job_run text, job_lost_at timestamptz,
+  OUT listed boolean, OUT holder text, OUT holder_state text, OUT futile boolean)
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  wanted constant ql3_queue_jobs.ql3_jobs_source.id%TYPE := $1;  -- of the column's type, so that an index applies
+BEGIN
+  SELECT true, job.incarnation, job.incarnation_state, (SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings) IS FALSE OR EXISTS (
+         SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a, unnest(a.holders) AS other
+          WHERE a.id = job.id AND other IS DISTINCT FROM job.incarnation
+            AND (cardinality(a.holders) > 1 OR other <> a.taker)
+            AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                             WHERE id = other AND released_at IS NOT NULL))
+    INTO listed, holder, holder_state, futile
+    FROM ql3_queue_jobs.ql3_jobs_source AS job
+   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+END $$;
+
+-- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
+-- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_stop(tag text, stopping boolean)
+RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me record;
+  stop record;
+BEGIN
+  SELECT id, stoppable INTO me FROM ql3_queue_jobs.ql3_jobs_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+  IF NOT FOUND THEN
+    RETURN;
+  ELSIF NOT me.stoppable THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET stoppable = true WHERE id = me.id;
+  END IF;
+
+  -- A request that was accepted is checked again if the wrapper never got the reply.
+  FOR stop IN
+    SELECT * FROM ql3_queue_jobs.ql3_jobs_stops
+     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+  LOOP
+    IF (ql3_queue_jobs.ql3_jobs_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+      UPDATE ql3_queue_jobs.ql3_jobs_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
+      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+    ELSE
+      UPDATE ql3_queue_jobs.ql3_jobs_stops SET accepted_at = NULL, outcome = 'cancelled'
+       WHERE request = stop.request;
+    END IF;
+  END LOOP;
+
+  -- One worker can serve several queues. Its jobs in this one are not at fault either.
+  IF stopping AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops
+                               WHERE incarnation = me.id AND accepted_at IS NOT NULL) THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_stops WHERE requested_at < now() - interval '30 days';
+    INSERT INTO ql3_queue_jobs.ql3_jobs_stops (incarnation, accepted_at) VALUES (me.id, clock_timestamp());
+  END IF;
+END $$;
+
+-- What a stop means for an attempt whose worker has died.
+-- NULL: no stop concerns it.
+-- named: a request names it, and the death counts as usual.
+-- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
+-- worker for each of its attempts.
+-- spared: its worker was stopped because of another job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_effect_on(
+  worker text, judged_id text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
+                      WHEN bool_or(named AND accepted) THEN 'named'
+                      WHEN bool_or(accepted) THEN 'spared'
+                      WHEN bool_or(named) THEN 'named' END
+            FROM ql3_queue_jobs.ql3_jobs_stops,
+                 LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
+                                 accepted_at IS NOT NULL) AS stop (named, accepted)
+           WHERE incarnation = worker);
+END $$;
+
+-- The same for a transition. The source must still list the attempt.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_effect(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  -- A stop precedes the verdict, so this holds for the rest of a batch.
+  IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops AS s
+                   JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = s.incarnation) THEN
+    PERFORM set_config('ql3_preset.worker_0_stops', 'none', true);
+    RETURN NULL;
+  END IF;
+  RETURN ql3_queue_jobs.ql3_jobs_stop_effect_on(
+    (ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at)).holder, judged_id,
+    judged_lost_at);
+END $$;
+
+-- Tells "ql3 requeue" what the transition did. Needed only after a stop, or if the job has failed.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_outcome(
+  judged_id text, judged_run text, judged_lost_at timestamptz, runs_again boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  result constant text := CASE WHEN runs_again THEN 'requeued' ELSE 'discarded' END;
+  unused constant text := set_config('ql3_transition.outcome', result, true);
+BEGIN
+  IF current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    UPDATE ql3_queue_jobs.ql3_jobs_stops SET outcome = result
+     WHERE (job_id, run_id, lost_at) = (judged_id, judged_run, judged_lost_at) AND outcome IS NULL;
+  END IF;
+END $$;
+
+-- The oldest attempts that have overrun --max-runtime, or none while a worker is being stopped.
+-- A slow dependency makes every job overrun, and must not take the whole fleet down at once. So the
+-- next stop also waits for a new worker to start, or else for the limit, or an hour, to pass again.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_overdue() RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  max_runtime constant interval := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
+  cutoff constant timestamptz := clock_timestamp() - max_runtime;
+BEGIN
+  IF max_runtime IS NULL THEN
+    RETURN '[]';
+  END IF;
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_stops AS s JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = s.incarnation
+   WHERE s.job_id IS NOT NULL
+     AND CASE WHEN s.accepted_at IS NULL THEN s.outcome IS NULL AND s.expires_at > clock_timestamp()
+              ELSE coalesce(i.ended_at, s.accepted_at + s.grace + i.lease)
+                   + least(max_runtime, '1 hour') > clock_timestamp()
+                   AND (i.ended_at IS NULL OR NOT EXISTS (
+                          SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations AS successor
+                           WHERE successor.role = i.role AND successor.started_at > s.accepted_at
+                             AND successor.ended_at IS NULL))
+         END;
+  IF FOUND THEN
+    RETURN '[]';
+  END IF;
+  -- Some queues take the start from the worker's clock, so the worker must be old enough too.
+  RETURN to_jsonb(ARRAY(
+    SELECT jsonb_build_object('id', job.id::text, 'run_id', job.run_id::text, 'lost_at', job.lost_at)
+      FROM ql3_queue_jobs.ql3_jobs_source AS job JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = job.incarnation
+     WHERE job.started_at < cutoff AND i.started_at < cutoff
+       AND job.incarnation_state IN ('running', 'child_missing') AND i.stoppable
+       AND NOT ((SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings) IS FALSE OR EXISTS (
+         SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a, unnest(a.holders) AS other
+          WHERE a.id = job.id AND other IS DISTINCT FROM job.incarnation
+            AND (cardinality(a.holders) > 1 OR other <> a.taker)
+            AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                             WHERE id = other AND released_at IS NOT NULL)))
+     ORDER BY job.started_at LIMIT 1000));
+END $$;
+
+-- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_request(
+  wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
+  is_automatic boolean, dry_run boolean)
+RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  attempt record;
+  worker record;
+  others text[];
+  result text;
+  earlier record;
+  is_repeated boolean;
+  stop record;
+  reply jsonb;
+BEGIN
+  IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
+  END IF;
+  -- Supervisors on several hosts must not each choose a worker.
+  IF NOT dry_run THEN
+    LOCK TABLE ql3_queue_jobs.ql3_jobs_stops IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+  attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(wanted_id, wanted_run, wanted_lost_at);
+  SELECT * INTO worker FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = attempt.holder;
+  result := CASE WHEN attempt.listed IS NULL THEN 'stale'
+                 WHEN attempt.futile THEN 'shared'
+                 WHEN worker.id IS NULL THEN 'unwrapped'
+                 WHEN attempt.holder_state IN ('exited', 'expired', 'child_exited') THEN 'dead'
+                 WHEN attempt.holder_state NOT IN ('running', 'child_missing') THEN 'lapsed'
+                 WHEN NOT worker.stoppable THEN 'old_wrapper'
+            END;
+  IF result IS NULL AND is_automatic AND NOT ql3_queue_jobs.ql3_jobs_stop_overdue() @> jsonb_build_array(
+       jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
+    result := 'stale';
+  END IF;
+  IF result IS NOT NULL THEN
+    RETURN jsonb_build_object('result', result);
+  END IF;
+
+  others := ARRAY(SELECT job.id::text FROM ql3_queue_jobs.ql3_jobs_source AS job
+                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
+                   ORDER BY job.started_at, job.id);
+  reply := jsonb_build_object(
+    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
+    'other_jobs', others[:100], 'other_count', cardinality(others)) || jsonb_build_object('others_fail', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' OR NOT true,
+                          'others_lose_attempt', true);
+  IF dry_run THEN
+    RETURN reply;
+  END IF;
+
+  DELETE FROM ql3_queue_jobs.ql3_jobs_stops WHERE requested_at < now() - interval '30 days';
+
+  -- The count starts again when an operator retries a job that has failed or was left to them.
+  SELECT s.is_last, s.outcome INTO earlier FROM ql3_queue_jobs.ql3_jobs_stops AS s
+   WHERE is_automatic AND s.job_id = wanted_id AND s.automatic AND s.accepted_at IS NOT NULL
+     AND s.lost_at <> wanted_lost_at AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+                      WHERE a.id = wanted_id::pg_catalog.int8 AND a.ended_attempt > s.lost_at)
+   ORDER BY s.requested_at DESC LIMIT 1;
+  is_repeated := FOUND AND (earlier.outcome IS NULL OR earlier.outcome = 'requeued' AND NOT earlier.is_last);
+  -- River and Solid Queue return a job to the queue on SIGTERM, and ql3 would never get to fail it.
+  IF is_repeated AND earlier.outcome IS NULL THEN
+    grace_period := '0';
+  END IF;
+
+  INSERT INTO ql3_queue_jobs.ql3_jobs_stops
+         (incarnation, job_id, run_id, lost_at, grace, automatic, is_last, expires_at)
+  VALUES (worker.id, wanted_id, wanted_run, wanted_lost_at, grace_period, is_automatic, is_repeated,
+          clock_timestamp() + greatest(worker.lease, '30 seconds'))
+  RETURNING request INTO stop;
+  RETURN reply || jsonb_build_object('result', 'requested', 'request', stop.request);
+END $$;
+
+-- How far a request has come. It is one statement, so that a requeue cannot pass for a finished job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_progress(wanted uuid) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (
+    SELECT CASE WHEN s.outcome IS NOT NULL THEN s.outcome
+                WHEN attempt.listed IS NULL AND s.accepted_at IS NULL THEN 'cancelled'
+                WHEN attempt.listed IS NULL THEN 'finished'
+                WHEN i.ended_at IS NOT NULL THEN 'stopped'
+                WHEN s.accepted_at IS NOT NULL THEN 'stopping'
+                WHEN s.expires_at < clock_timestamp() THEN 'expired'
+                ELSE 'requested'
+           END
+      FROM ql3_queue_jobs.ql3_jobs_stops AS s
+      LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = s.incarnation,
+           ql3_queue_jobs.ql3_jobs_stop_attempt(s.job_id, s.run_id, s.lost_at) AS attempt
+     WHERE s.request = wanted);
+END $$;
+
+-- The extension and "ql3 watch" find this function by the transition's name, and call it as its
+-- owner. They check privileges, pauses and parked jobs, and write the audit event.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_requeue_stop(call jsonb) RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  CASE call ->> 'action'
+    WHEN 'overdue' THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_prune();  -- supervisors ask this every few seconds
+      RETURN ql3_queue_jobs.ql3_jobs_stop_overdue();
+    WHEN 'progress' THEN
+      RETURN jsonb_build_object('result', ql3_queue_jobs.ql3_jobs_stop_progress((call ->> 'request')::uuid));
+    WHEN 'check', 'request', 'automatic' THEN
+      -- pg-boss fails its running jobs 30 seconds after SIGTERM, and charges each an attempt.
+      RETURN ql3_queue_jobs.ql3_jobs_stop_request(
+        call ->> 'id', call ->> 'run_id', (call ->> 'lost_at')::timestamptz,
+        coalesce((call ->> 'grace')::interval, '25 seconds'),
+        call ->> 'action' = 'automatic', call ->> 'action' = 'check');
+  END CASE;
+END $$;
+
+-- The time zone that the table's owner gets at login, or NULL for the server's.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_login_time_zone() RETURNS text
+LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+SELECT substr(setting, length('timezone=') + 1) FROM pg_db_role_setting, unnest(setconfig) AS setting
+ WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = current_user))
+   AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_catalog))
+   AND starts_with(lower(setting), 'timezone=')
+ ORDER BY setrole DESC, setdatabase DESC LIMIT 1
+$$;
+
+-- Reading the source costs little more for a batch than for one job. So when "ql3 watch" names its
+-- batch, this notes each job whose worker has certainly ended, with the version of its row. That
+-- stays true until the row is written, which changes its xmin.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_read_ahead() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  ql3_ids constant pg_catalog.int8[] := current_setting('ql3_transition.batch');
+BEGIN
+  PERFORM set_config('ql3_transition.batch', '', true),
+          set_config('ql3_preset.worker_0_dead', string_agg(
+            format('(%L %s %s %s)', s.id, s.run_id, s.lost_at,
+                   (SELECT row_xmin FROM ql3_queue_jobs.ql3_jobs_attempts AS a WHERE a.id = s.id)), ''), true)
+     FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned()) AS s
+    WHERE s.id = ANY (ql3_ids) AND s.incarnation_state IN ('exited', 'expired');
+END $$;
+
+-- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over.
+-- Every source uses this frame. Its preset supplies lock_attempt and change_job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_requeue(
+  judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET TimeZone = 'UTC' SET jit = off AS $$
+#variable_conflict use_column
+DECLARE
+  is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
+  -- Locking the attempt may set these.
+  job_key text := judged_id;          -- where several jobs can have one ID, what tells them apart
+  is_last_attempt boolean := false;   -- by the queue's own limit
+  is_new_job boolean := false;        -- earlier deaths under this key were those of another job
+  may_be_spared boolean := true;      -- a stop that was meant for another job costs it no attempt
+  may_spare_deploy boolean := true;   -- it permits a second attempt, and can be given one back
+  -- Changing the job reads the first two, and sets the third.
+  stop text;                          -- see stop_effect_on; or 'shutdown'
+  death ql3_queue_jobs.ql3_jobs_deaths;
+  fate text;                          -- requeued, delayed, failed or cancelled
+  unused text;                        -- an assignment is far cheaper than PERFORM
+  ql3_id constant pg_catalog.int8 := judged_id;
+  ql3_keys text[];
+  ql3_deaths integer;
+  ql3_time_zone text;
+  ql3_xmin xid;
+  ql3_is_running boolean;
+  is_known_dead boolean;
+  worker_state text;
+  must_fail boolean;
+  job record;
+BEGIN
+  -- 1. A presumption may have been revoked since the verdict.
+  IF is_presumed THEN
+    IF NOT ql3_queue_jobs.ql3_jobs_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+      RETURN false;
+    END IF;
+  END IF;
+
+  -- 2. Lock the job, and return false unless it is still in the attempt that was checked.
+  SELECT a.keys, a.deaths, a.time_zone INTO ql3_keys, ql3_deaths, ql3_time_zone
+    FROM (SELECT id, keys, row_xmin, generation, taken_at, holders, written_at, cause, changed,
+               joined_at, deaths, taker, edits, time_zone, backend
+          FROM ql3_queue_jobs.ql3_jobs_attempts
+        UNION ALL
+        SELECT j."id"::pg_catalog.int8, NULL::pg_catalog.text[], NULL, NULL, ql3_queue_jobs.ql3_jobs_attached_at(), NULL, NULL, NULL, NULL, NULL, 0,
+               NULL, NULL, NULL, NULL
+          FROM "public"."jobs" AS j
+         WHERE ql3_queue_jobs.ql3_jobs_may_scan() AND (j."status" OPERATOR(pg_catalog.=) 'running')
+           AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a WHERE a.id = j."id"::pg_catalog.int8)) AS a
+   WHERE a.id = ql3_id LIMIT 1;
+  SELECT xmin INTO ql3_xmin FROM "public"."jobs" WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8 FOR NO KEY UPDATE;
+  -- The source is read next, with one check for damage in a batch of jobs.
+  IF current_setting('ql3_preset.worker_0_intact', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_intact(false), set_config('ql3_preset.worker_0_intact', 'on', true);
+  END IF;
+  IF current_setting('ql3_transition.batch', true) <> '' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_read_ahead();
+  END IF;
+  is_known_dead := strpos(current_setting('ql3_preset.worker_0_dead', true) COLLATE "C",
+                          format('(%L %s %s %s)', ql3_id, judged_run, judged_lost_at, ql3_xmin)) > 0;
+  IF is_known_dead IS NOT TRUE THEN
+    SELECT incarnation_state INTO worker_state
+      FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
+     WHERE id = ql3_id AND run_id = judged_run::bigint AND lost_at = judged_lost_at;
+    -- A worker that has written the job since its wrapper ended has outlived that wrapper.
+    IF NOT FOUND OR evidence ? 'ended' AND (worker_state IN ('exited', 'expired')
+                                            OR worker_state = evidence ->> 'ended') IS NOT TRUE THEN
+      RETURN false;
+    END IF;
+    -- After a web process has edited a live job, the source names no worker that a probe could check.
+    IF evidence ->> 'forced' = 'false' AND worker_state IS NULL THEN
+      IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a, ql3_queue_jobs.ql3_jobs_incarnation_states AS i
+                    WHERE a.id = ql3_id AND i.incarnation = ANY (a.holders) AND i.incarnation_state = 'running') THEN
+        RAISE object_not_in_prerequisite_state USING
+          MESSAGE = 'a live worker holds this job, so a requeue needs --force';
+      END IF;
+    END IF;
+  END IF;
+
+  is_new_job := ql3_deaths = 0;
+  may_spare_deploy := false;
+  IF true AND true THEN
+    IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
+    PERFORM set_config('TimeZone', coalesce(ql3_time_zone, ql3_queue_jobs.ql3_jobs_login_time_zone()), true);
+  END IF;
+  SET LOCAL search_path = pg_catalog, "public", pg_temp;
+    SELECT (attempts >= 3) INTO is_last_attempt FROM "public"."jobs" WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8;
+    SET LOCAL search_path = pg_catalog, pg_temp;
+    SET LOCAL TimeZone = 'UTC';
+  END IF;
+
+  -- 3. Count the death. Without a recent stop, only the first job of a batch looks for one.
+  IF current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    stop := ql3_queue_jobs.ql3_jobs_stop_effect(judged_id, judged_run, judged_lost_at);
+    IF stop = 'spared' AND NOT may_be_spared THEN
+      stop := 'named';
+    END IF;
+  END IF;
+  IF stop IS NULL AND evidence -> 'shutdown' = 'true' THEN
+    stop := CASE WHEN ql3_queue_jobs.ql3_jobs_excuses_shutdown(job_key, is_new_job) THEN 'shutdown' END;
+  END IF;
+  IF stop = 'shutdown' THEN
+    death := ql3_queue_jobs.ql3_jobs_count_shutdown(job_key, is_last_attempt, may_be_spared AND may_spare_deploy,
+                                            is_new_job);
+  ELSE
+    death := ql3_queue_jobs.ql3_jobs_count_death(job_key, is_last_attempt, stop, is_new_job);
+  END IF;
+
+  -- 4. Keep a worker that may be alive from changing the job later, and requeue or fail the job.
+  -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
+  unused := set_config('ql3_transition.is_running', 'on', true);
+  IF true AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+  END IF;
+  -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
+  must_fail := true AND (death.failed OR is_last_attempt IS TRUE OR NOT true);
+  ql3_deaths := greatest(ql3_deaths, CASE WHEN stop = 'shutdown' THEN 0 ELSE death.deaths END);
+  IF NOT must_fail AND NOT true AND current_setting('ql3_preset.worker_0_unlimited', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_require_attempt(judged_id, ql3_keys, false);
+  END IF;
+  UPDATE ql3_queue_jobs.ql3_jobs_attempts
+     SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END
+   WHERE id = ql3_id;
+
+  IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
+    PERFORM set_config('TimeZone', coalesce(ql3_time_zone, ql3_queue_jobs.ql3_jobs_login_time_zone()), true);
+  END IF;
+  SET LOCAL search_path = pg_catalog, "public", pg_temp;
+  IF must_fail THEN
+    UPDATE "public"."jobs" SET status = 'failed'
+     WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8 RETURNING * INTO job;
+  ELSE
+    UPDATE "public"."jobs" SET status = 'queued'
+     WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8 RETURNING * INTO job;
+    
+  END IF;
+  SET LOCAL search_path = pg_catalog, pg_temp;
+
+  SELECT ("status" OPERATOR(pg_catalog.=) 'running') INTO ql3_is_running FROM "public"."jobs" WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8;
+  IF ql3_is_running THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('the job still matches --running after %s',
+                       CASE WHEN must_fail THEN '--fail' ELSE '--requeue' END);
+  END IF;
+  IF NOT must_fail AND NOT true AND current_setting('ql3_preset.worker_0_unlimited', true) IS DISTINCT FROM 'on' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_require_attempt(judged_id, ql3_keys, true);
+  END IF;
+  IF must_fail THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ql3_id;
+  END IF;
+  fate := CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
+
+  -- 5. A wrapper that was presumed dead must now kill its worker.
+  IF is_presumed THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_presumption_used();
+  END IF;
+
+  -- 6. Report the outcome to "ql3 requeue" and to the supervisor's log. Each notice costs a system
+  -- call on both sides, so one notice covers all the requeued jobs of a batch.
+  IF fate IN ('failed', 'cancelled') THEN
+    -- "ql3 explain" reads this. The queue's own rules can end a job that its deaths would not.
+    INSERT INTO ql3_queue_jobs.ql3_jobs_deaths VALUES (job_key, 0, true, now())
+        ON CONFLICT (job_id) DO UPDATE SET failed = true;
+  END IF;
+  IF fate IN ('failed', 'cancelled')
+     OR current_setting('ql3_preset.worker_0_stops', true) IS DISTINCT FROM 'none' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_note_outcome(judged_id, judged_run, judged_lost_at,
+                                         fate IN ('requeued', 'delayed'));
+  END IF;
+  IF fate <> 'requeued' THEN
+    RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
+  ELSIF current_setting('ql3_preset.worker_0_reported', true) IS DISTINCT FROM 'on' THEN
+    PERFORM set_config('ql3_preset.worker_0_reported', 'on', true);
+    RAISE INFO 'kind %: requeued', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+  END IF;
+  RETURN true;
+END $$;
+
+-- The CLI reads the options from either comment.
+DO $$
+DECLARE
+  settings constant jsonb := '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb || jsonb_build_object('schema', 'public'::name);
+BEGIN
+  EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L',
+                 'ql3_queue_jobs.ql3_jobs_requeue', settings);
+  EXECUTE format('COMMENT ON FUNCTION %s() IS %L', 'ql3_queue_jobs.ql3_jobs_taken', settings);
+END $$;
+
+-- Drops what earlier revisions left, and sets the privileges. Default privileges open nothing.
+DO $$
+BEGIN
+  PERFORM set_config('ql3_preset.job_tables', ARRAY['"public"."jobs"'::regclass::oid]::text, true),
+          set_config('ql3_preset.lost_a_reader', '', true),
+          set_config('ql3_preset.own_tables', array_agg(oid ORDER BY name)::text, true)
+     FROM (
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'jobs' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = 'public'::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['public'::name, 'ql3_queue_jobs'::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_jobs'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+          ) AS own
+    WHERE type = 'TABLE' AND place = 'ql3_queue_jobs'::name AND name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]);
+END $$;
+
+-- On a subscriber, ql3's tables have rows of their own, from the setup or from an earlier time as
+-- the publisher. A duplicate key would stop all replication, so the publisher's row replaces them.
+-- "ql3 watch" runs this for its own tables. See readers.sql for the setting own_tables.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_replicated() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  -- A client can set session_replication_role too. Its ON CONFLICT must still find the row.
+  IF current_query() IS NULL THEN
+    EXECUTE format('DELETE FROM %s WHERE %s', TG_RELID::regclass, TG_ARGV[0]) USING NEW;
+  END IF;
+  RETURN NEW;
+END $$;
+
+DO $$
+DECLARE
+  own record;
+BEGIN
+  FOR own IN
+    SELECT c.oid::regclass AS name, bool_or(i.indisprimary) OR c.relreplident = 'f' AS has_identity,
+           string_agg(k.is_same || coalesce(' AND ' || pg_get_expr(i.indpred, c.oid), ''), ' OR '
+                      ORDER BY k.is_same) AS conflicts
+      FROM pg_class AS c
+      LEFT JOIN pg_index AS i ON i.indrelid = c.oid AND i.indisunique AND i.indexprs IS NULL
+     CROSS JOIN LATERAL (SELECT string_agg(format('%I = $1.%1$I', attname), ' AND ' ORDER BY attnum)
+                           FROM pg_attribute
+                          WHERE attrelid = c.oid AND attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+                        ) AS k (is_same)
+     WHERE c.oid = ANY (current_setting('ql3_preset.own_tables')::oid[])
+       AND c.relpersistence = 'p'  -- no publication includes an unlogged table
+     GROUP BY c.oid, c.relreplident
+  LOOP
+    -- Without a replica identity, a published table rejects UPDATE and DELETE.
+    IF own.has_identity IS NOT TRUE THEN
+      EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', own.name);
+    END IF;
+    CONTINUE WHEN own.conflicts IS NULL OR EXISTS (
+      SELECT FROM pg_trigger
+       WHERE tgrelid = own.name AND tgname = 'ql3_replicated' AND tgenabled = 'R'
+         AND tgargs = convert_to(own.conflicts, getdatabaseencoding()) || decode('00', 'hex'));
+    EXECUTE format('DROP TRIGGER IF EXISTS ql3_replicated ON %1$s;'
+                   'CREATE TRIGGER ql3_replicated BEFORE INSERT ON %1$s'
+                   '  FOR EACH ROW EXECUTE FUNCTION %2$I.ql3_jobs_replicated(%3$L);'
+                   'ALTER TABLE %1$s ENABLE REPLICA TRIGGER ql3_replicated',
+                   own.name, 'ql3_queue_jobs'::name, own.conflicts);
+  END LOOP;
+END $$;
+
+DO $$
+DECLARE
+  jobs record;
+  object record;
+  workers text;
+  statement text;
+  leftovers text[] := '{}';
+BEGIN
+  -- The roles that may be workers. That is any role, now or later, unless row security protects
+  -- the job table: an API role then has table privileges without being a worker.
+  SELECT oid, relowner, relrowsecurity INTO jobs FROM pg_class WHERE oid = '"public"."jobs"'::regclass;
+  IF NOT jobs.relrowsecurity
+     OR EXISTS (SELECT FROM pg_policy
+                 WHERE polrelid = jobs.oid AND polpermissive AND polcmd <> 'r'
+                   AND 0 = ANY (polroles)) THEN
+    workers := 'PUBLIC';
+  ELSE
+    SELECT string_agg(quote_ident(rolname), ', ') INTO workers
+      FROM pg_roles AS r
+     WHERE r.oid = jobs.relowner
+        OR NOT rolsuper AND rolbypassrls AND has_table_privilege(r.oid, jobs.oid, 'INSERT, UPDATE')
+        OR EXISTS (SELECT FROM pg_policy
+                    WHERE polrelid = jobs.oid AND polpermissive AND polcmd <> 'r'
+                      AND r.oid = ANY (polroles));
+  END IF;
+  IF 'ql3_queue_jobs'::name <> 'public'::name THEN
+    REVOKE ALL ON SCHEMA ql3_queue_jobs FROM PUBLIC;
+  END IF;
+
+  FOR object IN
+    -- The objects of every revision of this preset. Other roles may be able to create objects with
+    -- these names in the queue's schema, so the owner must match too.
+    SELECT o.*, n.nspname AS place,
+           -- Only triggers go with their function. A view of the application stops a removal.
+           format('DROP %s IF EXISTS %s %s', o.type, o.identity,
+                  CASE WHEN o.is_trigger THEN 'CASCADE' END) AS drop_statement
+      FROM (SELECT CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'v' THEN 'VIEW' ELSE 'INDEX' END,
+                   oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
+              FROM pg_class
+             WHERE relkind IN ('r', 'v', 'i', 'I')
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+            UNION ALL
+            SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
+                   coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
+              FROM pg_proc
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+           ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
+      JOIN pg_namespace AS n ON n.oid = o.namespace
+     CROSS JOIN LATERAL (
+             SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolname = ''::name)
+                    || (SELECT relowner FROM pg_class
+                         WHERE relname = 'jobs' AND relnamespace = (
+                                 SELECT oid FROM pg_namespace WHERE nspname = 'public'::name))
+           ) AS trusted (owners)
+     WHERE n.nspname = ANY (ARRAY['public'::name, 'ql3_queue_jobs'::name])
+       AND (o.owner = ANY (owners) OR n.nspname = 'ql3_queue_jobs'::name AND n.nspowner = ANY (owners))
+     -- Each object precedes those that it depends on.
+     ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
+              array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
+  LOOP
+    IF object.name = ANY ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in}'::name[])
+       OR object.place <> 'ql3_queue_jobs'::name AND (
+            object.place <> 'public'::name OR object.type = 'TABLE'
+            OR starts_with(object.name, 'ql3_jobs_')
+               AND object.name NOT IN ('', 'ql3_jobs')) THEN
+      leftovers := leftovers || object.drop_statement;
+      CONTINUE;
+    END IF;
+    CONTINUE WHEN object.type = 'INDEX';
+
+    FOR statement IN
+      WITH subject (name) AS (SELECT replace(object.type, 'VIEW', 'TABLE') || ' ' || object.identity)
+      SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', subject.name,
+                             coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        FROM subject, aclexplode(object.acl)
+       WHERE grantee <> object.owner
+      UNION ALL
+      -- No grant lets one role write the leases of another.
+      SELECT format('GRANT %s ON %s TO %s %s', kept.privilege, subject.name,
+                    coalesce(nullif(kept.grantee, 0)::regrole::text, 'PUBLIC'),
+                    CASE WHEN kept.grantable THEN 'WITH GRANT OPTION' END)
+        FROM subject, jsonb_to_recordset(current_setting('ql3_preset.grants')::jsonb)
+                      AS kept (name name, privilege text, grantee oid, grantable boolean)
+       WHERE kept.name = object.name
+         AND (object.name <> 'ql3_jobs_incarnations' OR kept.privilege = 'SELECT')
+      UNION ALL
+      SELECT format('GRANT EXECUTE ON %s TO PUBLIC', subject.name) FROM subject
+       WHERE object.name = 'ql3_jobs_alias_rows'
+      UNION ALL
+      SELECT format('GRANT EXECUTE ON %s TO %s', subject.name, workers) FROM subject
+       WHERE object.type = 'FUNCTION' AND NOT object.is_trigger
+         AND starts_with(object.name, 'ql3_jobs_incarnation')
+    LOOP
+      EXECUTE statement;
+    END LOOP;
+  END LOOP;
+
+  FOREACH statement IN ARRAY leftovers LOOP
+    EXECUTE statement;
+  END LOOP;
+  PERFORM set_config('ql3_preset.workers', workers, true);
+END $$;
+
+-- pg_dump fails at the first table or sequence that it cannot read. So a role that may read every
+-- row of the job tables may read ql3's tables too. "ql3 watch" runs this for its own tables.
+--
+-- The caller has revoked default privileges, and has put these arrays of OIDs into settings:
+-- job_tables (or views on them), own_tables, and old_tables, which existed before this transaction.
+DO $$
+DECLARE
+  own_tables constant regclass[] := current_setting('ql3_preset.own_tables')::oid[];
+  old_tables constant regclass[] := ARRAY(
+    SELECT oid FROM pg_class
+     WHERE oid = ANY (own_tables) AND oid = ANY (current_setting('ql3_preset.old_tables')::oid[]));
+  job_tables constant oid[] := ARRAY(
+    WITH RECURSIVE used (oid) AS (
+      SELECT unnest(current_setting('ql3_preset.job_tables')::oid[])
+       UNION
+      SELECT d.refobjid FROM used
+        JOIN pg_rewrite AS r ON r.ev_class = used.oid AND r.ev_type = '1'
+        JOIN pg_depend AS d ON (d.classid, d.objid) = (r.tableoid, r.oid)
+       WHERE d.refclassid = 'pg_class'::regclass)
+    SELECT oid FROM used JOIN pg_class USING (oid)
+     WHERE relkind IN ('r', 'p') AND NOT starts_with(relname, 'ql3_'));
+  -- Its comment lists the roles of this rule, whose grants would otherwise pass for explicit ones.
+  keeper constant regprocedure := format('%I.ql3_jobs_replicated()', 'ql3_queue_jobs'::name);
+  former constant name[] := substring(obj_description(keeper, 'pg_proc') FROM '^ql3 readers (.*)');
+  readers name[];
+  reader record;
+  sequence record;
+BEGIN
+  WITH qualified AS MATERIALIZED (
+    SELECT r.oid, r.name
+      FROM (SELECT oid, rolname, rolbypassrls FROM pg_roles WHERE NOT rolsuper
+            UNION ALL SELECT 0, 'public', false) AS r (oid, name, bypasses)
+     WHERE job_tables <> '{}' AND NOT EXISTS (
+             SELECT FROM pg_class AS jobs
+              CROSS JOIN LATERAL (
+                      -- The API roles of Supabase have table privileges, but see only some rows.
+                      SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true'
+                                     AND EXISTS (SELECT FROM unnest(polroles) AS named
+                                                  WHERE named = 0 OR pg_has_role(nullif(r.oid, 0), named, 'USAGE')))
+                             AND bool_and(polpermissive)
+                        FROM pg_policy WHERE polrelid = jobs.oid AND polcmd IN ('r', '*')
+                    ) AS policies (show_all)
+              WHERE jobs.oid = ANY (job_tables)
+                AND (has_table_privilege(r.name, jobs.oid, 'SELECT')
+                     AND has_schema_privilege(r.name, relnamespace, 'USAGE')
+                     AND (NOT relrowsecurity OR r.bypasses OR policies.show_all)) IS NOT TRUE))
+  -- A grant keeps its role from being dropped, so none goes to a role that inherits the access.
+  SELECT coalesce(array_agg(q.name ORDER BY q.name), '{}') INTO readers
+    FROM qualified AS q
+   WHERE q.name NOT IN ('pg_read_all_data', current_user)
+     AND (q.oid = 0 OR NOT EXISTS (SELECT FROM qualified WHERE oid = 0)
+                       AND NOT pg_has_role(nullif(q.oid, 0), current_user, 'USAGE')
+                       AND NOT EXISTS (
+                             SELECT FROM pg_auth_members AS m JOIN qualified AS parent ON parent.oid = m.roleid
+                              WHERE m.member = q.oid AND pg_has_role(m.member, m.roleid, 'USAGE')));
+
+  FOR reader IN
+    SELECT name FROM unnest(former) AS name
+     WHERE name <> ALL (readers) AND (name = 'public' OR name IN (SELECT rolname FROM pg_roles))
+  LOOP
+    EXECUTE format('REVOKE SELECT ON %s FROM %I CASCADE', array_to_string(own_tables, ', '), reader.name);
+    IF 'ql3_queue_jobs'::name <> 'public'::name THEN
+      EXECUTE format('REVOKE USAGE ON SCHEMA %I FROM %I', 'ql3_queue_jobs'::name, reader.name);
+    END IF;
+    PERFORM set_config('ql3_preset.lost_a_reader', 'on', true);
+  END LOOP;
+
+  -- A role with explicit grants on all the earlier tables keeps its dump through an upgrade.
+  FOR reader IN
+    SELECT unnest(readers) AS name
+     UNION
+    SELECT CASE a.grantee WHEN 0 THEN 'public' ELSE pg_get_userbyid(a.grantee) END
+      FROM pg_class AS c, aclexplode(c.relacl) AS a
+     WHERE c.oid = ANY (old_tables) AND a.privilege_type = 'SELECT' AND a.grantee <> c.relowner
+     GROUP BY a.grantee HAVING count(DISTINCT c.oid) = greatest(cardinality(old_tables), 2)
+  LOOP
+    EXECUTE format('GRANT SELECT ON %s TO %I', array_to_string(own_tables, ', '), reader.name);
+    IF 'ql3_queue_jobs'::name <> 'public'::name THEN
+      EXECUTE format('GRANT USAGE ON SCHEMA %I TO %I', 'ql3_queue_jobs'::name, reader.name);
+    END IF;
+  END LOOP;
+
+  -- A sequence has the readers of its table, and no writer but the owner.
+  FOR sequence IN
+    SELECT s.oid::regclass AS name, s.relowner AS owner, s.relacl AS acl, t.relacl AS table_acl
+      FROM pg_depend AS d
+      JOIN pg_class AS s ON (s.tableoid, s.oid, s.relkind) = (d.classid, d.objid, 'S')
+      JOIN pg_class AS t ON (t.tableoid, t.oid) = (d.refclassid, d.refobjid)
+     WHERE t.oid = ANY (own_tables)
+  LOOP
+    FOR reader IN
+      SELECT 'REVOKE ALL ON SEQUENCE %s FROM %s CASCADE' AS command, grantee FROM aclexplode(sequence.acl)
+       UNION
+      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', grantee FROM aclexplode(sequence.table_acl)
+       WHERE privilege_type = 'SELECT'
+       ORDER BY command DESC
+    LOOP
+      CONTINUE WHEN reader.grantee = sequence.owner;
+      EXECUTE format(reader.command, sequence.name,
+                     coalesce(nullif(reader.grantee, 0)::regrole::text, 'PUBLIC'));
+    END LOOP;
+  END LOOP;
+  EXECUTE format('COMMENT ON FUNCTION %s IS %L', keeper, 'ql3 readers ' || readers::text);
+END $$;
+
+DO $$
+DECLARE
+  alias_key constant regclass := to_regclass(format('%I.ql3_jobs_alias_key', 'ql3_queue_jobs'::name));
+BEGIN
+  IF 'ql3_queue_jobs'::name <> 'public'::name THEN
+    EXECUTE format('GRANT USAGE ON SCHEMA %I TO %s', 'ql3_queue_jobs'::name, current_setting('ql3_preset.workers'));
+  END IF;
+  -- A former reader may have noted the key with which the alias view reads the running jobs.
+  IF current_setting('ql3_preset.lost_a_reader') = 'on' AND alias_key IS NOT NULL THEN
+    EXECUTE format('UPDATE %s SET key = gen_random_uuid()', alias_key);
+  END IF;
+END $$;
+$preset$; END $run$;
+
+DO $$
+DECLARE
+  used constant float8 := extract(epoch FROM clock_timestamp())
+                          - nullif(current_setting('ql3_preset.locked_at'), '')::float8;
+BEGIN
+  PERFORM set_config('statement_timeout',
+                     greatest(1, 800 - coalesce(used, 0) * 1000)::integer::text, true);
+END $$;
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = 'public'::name AND relname = 'jobs'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+LOCK TABLE "public"."jobs" IN SHARE ROW EXCLUSIVE MODE;
+DROP TRIGGER IF EXISTS ql3_taken ON "public"."jobs";
+DROP TRIGGER IF EXISTS ql3_truncated ON "public"."jobs";
+DROP TRIGGER IF EXISTS ql3_fence ON "public"."jobs";
+CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON "public"."jobs"
+  FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_truncated();
+DO $fence$
+BEGIN
+  IF true THEN
+    CREATE TRIGGER ql3_fence AFTER DELETE ON "public"."jobs" FOR EACH ROW WHEN (pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%') EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_fence();
+
+  END IF;
+END $fence$;
+DO $$
+DECLARE
+  jobs constant regclass := '"public"."jobs"';
+  attach constant text := extract(epoch FROM clock_timestamp());
+  stands_alone constant boolean := (SELECT relkind = 'r' FROM pg_class WHERE oid = jobs)
+                                   AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = jobs);
+BEGIN
+  EXECUTE format(
+    'CREATE TRIGGER ql3_taken AFTER %s ON %s FOR EACH ROW EXECUTE FUNCTION %s(%L, %L)',
+    CASE WHEN stands_alone AND NOT false THEN 'UPDATE' ELSE 'INSERT OR UPDATE' END, jobs,
+    'ql3_queue_jobs.ql3_jobs_taken', attach, CASE WHEN stands_alone AND true THEN 'batches' ELSE '' END);
+  EXECUTE format(
+    'CREATE TRIGGER ql3_deleted AFTER DELETE ON %s FOR EACH ROW'
+    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%3$L)',
+    jobs, 'ql3_preset.worker_0_finishes', attach, 'ql3_queue_jobs.ql3_jobs_taken');
+  EXECUTE format(
+    'CREATE TRIGGER ql3_deleting BEFORE DELETE ON %s FOR EACH STATEMENT EXECUTE FUNCTION %s(%L)',
+    jobs, 'ql3_queue_jobs.ql3_jobs_deleting', attach);
+  CREATE TRIGGER ql3_written AFTER UPDATE OR DELETE ON "public"."jobs"
+    FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_written();
+  IF stands_alone AND NOT false THEN
+    CREATE TRIGGER ql3_inserted AFTER INSERT ON "public"."jobs" REFERENCING NEW TABLE AS ql3_new_rows
+      FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_inserted();
+  END IF;
+END $$;
+$preset$; END $run$;
+COMMIT;
+
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+-- With Citus, ql3's objects exist only on the coordinator.
+SET LOCAL citus.enable_ddl_propagation = off;
+SET LOCAL citus.use_citus_managed_tables = off;
+SET LOCAL citus.enable_schema_based_sharding = off;
+SET LOCAL lock_timeout = '200ms';
+SET LOCAL statement_timeout = 0;
+DO $$ BEGIN
+  PERFORM set_config('role', pg_get_userbyid(relowner), true)
+     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE nspname = 'public'::name AND relname = 'jobs'
+      AND pg_get_userbyid(relowner) <> current_user;
+END $$;
+DO $run$ BEGIN EXECUTE $preset$
+-- Records the jobs that are already running. The sort completes the scan before the first insert,
+-- so that no worker waits for it.
+INSERT INTO ql3_queue_jobs.ql3_jobs_attempts
+SELECT j."id"::pg_catalog.int8, NULL::pg_catalog.text[], j.xmin, j.xmin, ql3_queue_jobs.ql3_jobs_attached_at(), '', '{""}', ARRAY[now()], 'earlier'
+  FROM "public"."jobs" AS j WHERE (j."status" OPERATOR(pg_catalog.=) 'running') ORDER BY j.xmin::text
+    ON CONFLICT DO NOTHING;
+WITH old_takes AS (
+        DELETE FROM ql3_queue_jobs.ql3_jobs_takes
+         WHERE day < (SELECT max(day) FROM ql3_queue_jobs.ql3_jobs_takes) - 30
+      ), pruned AS (
+        DELETE FROM ql3_queue_jobs.ql3_jobs_attempts
+       WHERE ctid = ANY (ARRAY(SELECT a.ctid FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+                                WHERE coalesce((SELECT NOT ((j."status" OPERATOR(pg_catalog.=) 'running') IS TRUE
+                                 OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
+                                 OR a.id::text IN (SELECT job_id FROM ql3_queue_jobs.ql3_jobs_stops WHERE automatic))
+                       FROM "public"."jobs" AS j WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8 LIMIT 1), true)
+                                  FOR UPDATE SKIP LOCKED))
+        RETURNING taker <> '' OR ended_attempt IS NOT NULL AS has_ended)
+      INSERT INTO ql3_queue_jobs.ql3_jobs_endings
+      SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings)
+       LIMIT 1;
+$preset$; END $run$;
+COMMIT;
