@@ -2,7 +2,7 @@
 -- another wrapper of its role, the witness. There are two rules:
 --
 -- closed: the wrapper's session and all tagged sessions have been gone for a tenth of presume_after,
---         and at least 7 seconds.
+-- and at least 7 seconds.
 -- silent: for presume_after, the wrapper has not renewed and no tagged session has made a request.
 --
 -- Time is measured on the clock of the wrapper's route, and test connections must have shown that

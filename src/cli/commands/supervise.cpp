@@ -261,7 +261,7 @@ void add_supervise_options(CLI::App& app, SuperviseOptions& options) {
                  "supervise only this kind; may be repeated (default: every kind with a probe)")
       ->allow_extra_args(false);
   app.add_option("--page", options.page_size,
-                 "jobs per batch (default 16, growing to 128 while checks are fast)")
+                 "jobs per batch (default 16, and up to 128 for a backlog)")
       ->check(CLI::Range(page_size_min, page_size_max));
   add_duration(app, "--lease", options.lease, second, Milliseconds(lease_max / 1000),
                "how long a claim lasts without renewal (default 30s)");

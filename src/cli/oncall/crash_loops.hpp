@@ -15,8 +15,10 @@ inline constexpr const char* recent_deaths_template = R"sql(
     FROM (SELECT *, NOT is_shutdown OR pg_catalog.row_number() OVER (
                       PARTITION BY kind, id, is_shutdown ORDER BY judged_at) > 20 AS is_death
             FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at,
-                         pg_catalog.bool_or(evidence ->> 'shutdown'::text IS NOT NULL) AS is_shutdown
-                    FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at, evidence
+                         pg_catalog.bool_or(evidence ->> 'shutdown'::text IS NOT NULL)
+                           AS is_shutdown
+                    FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at,
+                                 evidence
                             FROM @history@ LIMIT 10000) AS recent
                    WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
                      AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'

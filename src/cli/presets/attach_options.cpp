@@ -39,13 +39,6 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "attempt limit, or 5 if it stores none)")
       ->check(CLI::Range(1, 1'000'000));
   add_max_runtime(app, into.max_runtime);
-  CLI::Option* const spare = app.add_flag_callback(
-      "--spare-deploys", [&into] { into.spare_deploys = true; },
-      "give a job its attempt back if its worker was shut down, up to 20 times (needs ql3 run)");
-  app.add_flag_callback(
-         "--no-spare-deploys", [&into] { into.spare_deploys = false; },
-         "undo an earlier --spare-deploys")
-      ->excludes(spare);
   CLI::Option* const no_trigger = app.add_flag_callback(
       "--no-trigger", [&into] { into.form = Form::column; },
       "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");
@@ -53,12 +46,6 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "--trigger", [&into] { into.form = Form::trigger; },
          "undo an earlier --no-trigger or --worker")
       ->excludes(no_trigger);
-  CLI::Option* const no_fence = app.add_flag_callback(
-      "--no-fence", [&into] { into.has_fence = false; },
-      "let a worker change a job that ql3 has taken from it");
-  app.add_flag_callback(
-         "--fence", [&into] { into.has_fence = true; }, "undo an earlier --no-fence")
-      ->excludes(no_fence);
 
   TableRequest& table = into.table;
   CLI::Option* const name =
@@ -97,6 +84,21 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "--no-inserter-runs", [&table] { table.inserter_runs = false; },
          "undo an earlier --inserter-runs")
       ->group(table_group);
+
+  // After the table's options, because the help shows groups in the order of their first option.
+  CLI::Option* const spare = app.add_flag_callback(
+      "--spare-deploys", [&into] { into.spare_deploys = true; },
+      "give a job its attempt back if its worker was shut down, up to 20 times (needs ql3 run)");
+  app.add_flag_callback(
+         "--no-spare-deploys", [&into] { into.spare_deploys = false; },
+         "undo an earlier --spare-deploys")
+      ->excludes(spare);
+  CLI::Option* const no_fence = app.add_flag_callback(
+      "--no-fence", [&into] { into.has_fence = false; },
+      "let a worker change a job that ql3 has taken from it");
+  app.add_flag_callback(
+         "--fence", [&into] { into.has_fence = true; }, "undo an earlier --no-fence")
+      ->excludes(no_fence);
   return name;
 }
 

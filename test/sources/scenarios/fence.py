@@ -129,7 +129,7 @@ def late_run_fails(site):
     late_run(site, "fail", "finish")
 
 
-@scenario(needs_trigger, in_one_mode, ci="all")
+@scenario(needs_trigger, in_one_mode, ci=["graphile_worker", "pg_boss", "tasks"])
 def late_writes_are_refused(site):
     install(site)
     site.db.rows("CREATE TABLE public.results (job text)")
@@ -145,7 +145,7 @@ def late_writes_are_refused(site):
               "both workers run their own jobs")
 
 
-@scenario(needs_trigger, in_one_mode, ci=["pg_boss", "laravel", "solid_queue"])
+@scenario(needs_trigger, in_one_mode, ci=["laravel", "solid_queue"])
 def write_waits_for_the_requeue(site):
     install(site)
     levels = ("read committed", "repeatable read", "serializable")
@@ -166,14 +166,14 @@ def write_waits_for_the_requeue(site):
         site.same((outcome(worker.finish, level), site.state(level)), (FENCED, "waiting"), f"{level}: and so does its retry")
 
 
-@scenario(needs_trigger, in_one_mode, ci=["graphile_worker", "tasks"])
+@scenario(needs_trigger, in_one_mode, ci=["tasks"])
 def job_is_taken_again(site):
     install(site)
     worker = late_worker(site)
     site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the worker ends a job that it has taken again")
 
 
-@scenario(needs_trigger, ci=["oban", "delayed_job"])
+@scenario(needs_trigger, ci=["oban"])
 def presumed_worker_takes_no_job(site):
     site.supervise()
     site.add("job", "other")
@@ -188,7 +188,7 @@ def presumed_worker_takes_no_job(site):
     site.same(outcome(Late(site).take, "job"), None, "another worker takes the job")
 
 
-@scenario(only(*UPKEEP, because="the queue's workers run no maintenance"), in_one_mode, ci=list(UPKEEP))
+@scenario(only(*UPKEEP, because="the queue's workers run no maintenance"), in_one_mode, ci=["procrastinate", "river"])
 def upkeep_is_not_refused(site):
     install(site)
     worker, other = late_worker(site), Late(site)
