@@ -142,16 +142,16 @@ std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name) {
 
 std::set<int> remote_ports(const std::string& name, const std::vector<OpenSocket>& sockets) {
   constexpr std::size_t remote_field = 2;
-  constexpr std::size_t inode_field = 9;
+  constexpr std::size_t fields_to_inode = 10;
   std::set<int> ports;
   if (std::ranges::all_of(sockets, &OpenSocket::is_local)) return ports;
   for (const char* const table : {"net/tcp", "net/tcp6"}) {
     std::istringstream lines(proc_entry_file(name, table).value_or(""));
     for (std::string line; std::getline(lines, line);) {
       std::istringstream words(line);
-      std::array<std::string, inode_field + 1> fields;
+      std::array<std::string, fields_to_inode> fields;
       for (std::string& field : fields) words >> field;
-      const std::uint64_t inode = std::strtoull(fields[inode_field].c_str(), nullptr, 10);
+      const std::uint64_t inode = std::strtoull(fields.back().c_str(), nullptr, 10);
       if (std::ranges::find(sockets, inode, &OpenSocket::inode) == sockets.end()) continue;
       const std::string& remote = fields[remote_field];
       ports.insert(std::stoi(remote.substr(remote.find(':') + 1), nullptr, 16));

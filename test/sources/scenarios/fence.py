@@ -154,13 +154,14 @@ def write_waits_for_the_requeue(site):
     for level in levels:
         worker = Late(site)
         worker.db.rows("SELECT set_config('default_transaction_isolation', %s, false)", level)
+        pid = worker.db.connection.get_backend_pid()
         worker.take(level)
         supervisor.rows("BEGIN")
         requeue(site, level, session=supervisor)
         worker.take(f"before {level}")  # this finds no fence yet, and must not rely on that
         with concurrent.futures.ThreadPoolExecutor() as pool:
             late = pool.submit(outcome, worker.finish, level)
-            until(lambda pid=worker.db.connection.get_backend_pid(): site.db.value("SELECT pg_blocking_pids(%s)", pid), "the lock wait")
+            until(lambda pid=pid: site.db.value("SELECT pg_blocking_pids(%s)", pid), "the lock wait")
             supervisor.rows("COMMIT")
         site.ok(late.result() in (FENCED, *(("40001",) if level != levels[0] else ())), f"{level}: the write fails", late.result())
         site.same((outcome(worker.finish, level), site.state(level)), (FENCED, "waiting"), f"{level}: and so does its retry")
