@@ -76,11 +76,15 @@ END $$;
 -- gives up recording in this transaction, if that takes too long.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_lock_records(wanted text[]) RETURNS boolean
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
-SET enable_seqscan = off SET jit = off AS $$
+SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  IF (SELECT CASE count(*) WHEN 0 THEN true ELSE count(*) = (
-               SELECT count(*) FROM (SELECT FROM @home@.@records@ WHERE @has_wanted_key@
-                                        FOR UPDATE SKIP LOCKED) AS free) END
+  -- Procrastinate gets here for each job of a batch, and most jobs have no earlier record.
+  PERFORM FROM @home@.@records@ WHERE @has_wanted_key@;
+  IF NOT FOUND THEN
+    RETURN true;
+  END IF;
+  IF (SELECT count(*) = (SELECT count(*) FROM (SELECT FROM @home@.@records@ WHERE @has_wanted_key@
+                                                  FOR UPDATE SKIP LOCKED) AS free)
         FROM @home@.@records@ WHERE @has_wanted_key@) THEN
     RETURN true;
   END IF;

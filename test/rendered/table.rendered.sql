@@ -1829,11 +1829,15 @@ END $$;
 -- gives up recording in this transaction, if that takes too long.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_lock_records(wanted text[]) RETURNS boolean
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
-SET enable_seqscan = off SET jit = off AS $$
+SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  IF (SELECT CASE count(*) WHEN 0 THEN true ELSE count(*) = (
-               SELECT count(*) FROM (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[])
-                                        FOR UPDATE SKIP LOCKED) AS free) END
+  -- Procrastinate gets here for each job of a batch, and most jobs have no earlier record.
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[]);
+  IF NOT FOUND THEN
+    RETURN true;
+  END IF;
+  IF (SELECT count(*) = (SELECT count(*) FROM (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[])
+                                                  FOR UPDATE SKIP LOCKED) AS free)
         FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[])) THEN
     RETURN true;
   END IF;
