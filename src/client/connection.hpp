@@ -76,6 +76,9 @@ class QL3_API Connection {
   // BEGIN is one transaction, and an error in it leaves the connection open.
   Result query_script(const std::string& script, Clock::Length limit);
 
+  // The process ID of the session, or 0 behind a pooler. Throws StoreError.
+  int own_backend(Clock::Length limit);
+
   // Subscribes the session to `channel`, an SQL identifier, once for each session. Does nothing
   // behind a pooler, which would leave the subscription to its other clients. Throws StoreError.
   void listen(const std::string& channel, Clock::Length limit);

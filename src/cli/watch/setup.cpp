@@ -113,8 +113,9 @@ class SourceSetup {
         source.reads_names = queue.preset.form == presets::Form::column;
         source.view = home + "." + queue.preset.source_name();
         source.transition = home + "." + queue.preset.requeue_name();
-        if (!source.reads_names && queue.installed_revision >= presets::first_revision_with_pulse) {
-          source.pulse = home + "." + queue.preset.prefix() + "_pulse";
+        if (queue.installed_revision >= presets::first_revision_with_pulse) {
+          source.intact = home + "." + queue.preset.prefix() + "_intact";
+          if (!source.reads_names) source.pulse = home + "." + queue.preset.prefix() + "_pulse";
         }
         source.has_holders = queue.settings.table && queue.preset.form == presets::Form::trigger;
       }

@@ -109,6 +109,7 @@ struct Connection::Link {
   PGconn* connection;
   // The server sends and expects text in its own encoding.
   bool converts_in_client = false;
+  int own_backend = -1;  // not known yet
   bool listen_tried = false;
   bool listening = false;
   bool notified = false;
@@ -298,13 +299,18 @@ Result Connection::query_script(const std::string& script, Clock::Length limit) 
   return Result(answer);
 }
 
-void Connection::listen(const std::string& channel, Clock::Length limit) {
-  if (link_ && link_->listen_tried) return;
+int Connection::own_backend(Clock::Length limit) {
+  if (link_ && link_->own_backend >= 0) return link_->own_backend;
   // A pooler makes up the process ID that it announces.
   const Result backend = query("SELECT pg_catalog.pg_backend_pid()", {}, limit);
-  if (!link_) return;
-  link_->listen_tried = true;
-  if (backend.integer(0, 0) != PQbackendPID(link_->connection)) return;
+  if (!link_) return 0;
+  const int announced = PQbackendPID(link_->connection);
+  link_->own_backend = backend.integer(0, 0) == announced ? announced : 0;
+  return link_->own_backend;
+}
+
+void Connection::listen(const std::string& channel, Clock::Length limit) {
+  if (own_backend(limit) == 0 || std::exchange(link_->listen_tried, true)) return;
   if (PQsendQuery(link_->connection, ("LISTEN " + channel).c_str()) == 0) return drop();
   const std::shared_ptr<void> answer = receive(BootClock::now() + limit);
   if (settled() && link_) link_->listening = PQresultStatus(raw(answer)) == PGRES_COMMAND_OK;

@@ -29,6 +29,16 @@ constexpr Clock::Length standing_survey_max = std::chrono::minutes(1);
 constexpr std::size_t split_batch_min = 64;
 constexpr Clock::Length split_pause = std::chrono::minutes(1);
 
+// River's and Oban's jobs name their pod, whose end the Kubernetes probe compares with start times
+// that only frequent surveys can audit. The pod of a wrapper counts only once its lease has lapsed,
+// which changes the pulse.
+bool names_no_pod(const WorkerResults& workers) {
+  return !workers.empty() && std::ranges::all_of(workers, [](const auto& each) {
+    const Worker worker = worker_of_columns(each.first);
+    return worker.pod.empty() && worker.pod_uid.empty();
+  });
+}
+
 }  // namespace
 
 class Surveyor::ConfirmingProbe final : public Probe {
@@ -217,8 +227,8 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
     const Clock::Time now = clock_.now();
     kind.rests_until = now + std::min(survey_rest_factor * (now - started), survey_rest_max);
   }
-  // The Kubernetes probe must see a worker's pod while it runs, to recognize its end later.
-  if (kind.survey.has_only_wrappers() && kind.probe->identity().starts_with("process:")) {
+  if (kind.survey.has_only_wrappers() &&
+      (kind.probe->identity().starts_with("process:") || names_no_pod(kind.reported))) {
     const Clock::Length length = standing_survey_factor * (clock_.now() - started);
     kind.stands_until =
         started + std::max<Clock::Length>(options_.recheck, std::min(length, standing_survey_max));

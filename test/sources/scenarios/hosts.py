@@ -57,7 +57,7 @@ def stamp(seconds=0):
 class Cluster(Kubernetes):
     """test/t/probes_kubelet has the real kubelet."""
 
-    def __init__(self, site, *names, **spec):
+    def __init__(self, site, *names, options=(), **spec):
         certificate = make_certificate(f"{site.folder}/api", "DNS:localhost")
         super().__init__(certificate)
         self.born = stamp(-600)
@@ -67,7 +67,7 @@ class Cluster(Kubernetes):
             each["spec"] = spec
         (site.folder / "token").write_text(TOKEN)
         site.supervise("--probe", f"{site.kind}=kubernetes:jobs", "--kubernetes-server", self.url,
-                       "--kubernetes-token", site.folder / "token", "--probe-ca", f"{certificate}.pem")
+                       "--kubernetes-token", site.folder / "token", "--probe-ca", f"{certificate}.pem", *options)
         until(lambda: self.watches, "the probe's watch")
 
     def end(self, name, event="MODIFIED", **status):

@@ -3,27 +3,38 @@
 from presets.queues import QUEUES
 from suite import needs_trigger, only, scenario, until
 from watched import DEAD, PROBE
-from wrapped import start_pooler
+from wrapped import Session, dsn_of, start_pooler
+
+from scenarios.hosts import Cluster, in_pod
 
 RARELY = ("--recheck", "5min")
 only_watch = only("watch", because="the role of ql3 supervise cannot read a preset's tables")
 
 
-def await_rest(site):
-    """Returns once three pulses have been read without a read of the source, each of which checks for damage."""
+def await_calls(site, called, spared, count):
+    """Returns once one function of the preset has had so many calls without a call of the other."""
     def calls():
-        return [site.admin.value("SELECT coalesce(pg_stat_get_function_calls(%s::regproc), 0)", site.own(name)) for name in ("pulse", "intact")]
+        return [site.admin.value("SELECT coalesce(pg_stat_get_function_calls(%s::regproc), 0)", site.own(name)) for name in (called, spared)]
 
-    def has_rested():
-        pulses, reads = calls()
-        until(lambda: calls()[0] >= pulses + 3, "three pulses")
-        return calls()[1] == reads
+    def is_spared():
+        before = calls()
+        until(lambda: calls()[0] >= before[0] + count, f"calls of {called}")
+        return calls()[1] == before[1]
 
-    return until(has_rested, "the rest")
+    return until(is_spared, f"a time without a call of {spared}")
+
+
+def await_rest(site):
+    """Each read of the source checks for damage."""
+    return await_calls(site, "pulse", "intact", 3)
+
+
+def count_calls(site):
+    site.admin.rows(f"ALTER DATABASE {site.database} SET track_functions = 'pl'")
 
 
 def watch(site, *options, **environment):
-    site.admin.rows(f"ALTER DATABASE {site.database} SET track_functions = 'pl'")
+    count_calls(site)
     site.supervise(*RARELY, *options, **environment)
 
 
@@ -46,3 +57,27 @@ def worker_without_a_wrapper(site):
     with site.connect(application_name=DEAD).connection.cursor() as cursor:
         cursor.execute(next(queue for queue in QUEUES if queue.kind == site.kind).fetch, {"id": job, "name": DEAD})
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "the job of a dead process is found without any exit record")
+
+
+@scenario(only("procrastinate", "tasks", because="one preset and one table stand for the sources whose jobs name no host"), only_watch)
+def rest_under_kubernetes(site):
+    count_calls(site)
+    cluster = Cluster(site, "victim", options=RARELY)
+    victim = in_pod(site, "victim")
+    site.ok(await_rest(site), "the watcher does not read the jobs of a live wrapper in a pod")
+    victim.vanish()
+    cluster.end("victim")
+    site.ok(until(lambda: site.state("victim") == "waiting", "the requeue"), "the end of the pod ends the rest")
+
+
+@scenario(only("river_no_trigger", because="the test needs one source that the watcher reads in every pass"), only_watch)
+def plans_behind_a_pooler(site):
+    count_calls(site)
+    pooler = start_pooler(site.server, add_host=True, user="app")
+    site.supervise("--interval", "200ms", QL3_DSN=f"host={pooler.host} port={pooler.port} user=app dbname={site.database}")
+    victim = site.hold("victim", "lost")
+    site.ok(await_calls(site, "intact", "intact_when_planned", 4), "the source is read without being planned")
+    Session(dsn_of(pooler, database="pgbouncer")).rows("RECONNECT")
+    site.ok(await_calls(site, "intact", "intact_when_planned", 4), "also after the pooler has replaced its sessions")
+    victim.kill()
+    site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "such a read finds a death")

@@ -99,7 +99,10 @@ class Bridge final : public SurveyStore, public ClaimStore {
   };
 
   // A failure makes the kind unreadable, until the same read succeeds.
-  Result read(const Source& source, Findings::Read what, const std::string& statements);
+  Result read(const Source& source, Findings::Read what, const std::string& statements) {
+    return read(source, what, [&] { return queue_.call(source, statements); });
+  }
+  Result read(const Source& source, Findings::Read what, const std::function<Result()>& query);
   void refresh(const Source& source, FreshRows& rows);
   std::map<std::string, std::string> confirm(const Source& source, const FreshRows& named,
                                              const std::vector<ClaimedTarget>& claimed);

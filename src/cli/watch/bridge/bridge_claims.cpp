@@ -20,9 +20,10 @@ Bridge::Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
   for (const Source& source : sources) sources_.emplace(source.kind, source);
 }
 
-Result Bridge::read(const Source& source, Findings::Read what, const std::string& statements) {
+Result Bridge::read(const Source& source, Findings::Read what,
+                    const std::function<Result()>& query) {
   try {
-    Result rows = queue_.call(source, statements);
+    Result rows = query();
     findings_.note_success(source.kind, what);
     return rows;
   } catch (const StoreError& error) {
@@ -86,6 +87,7 @@ std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const
                                               const ClaimToken& token, Clock::Length limit) {
   for (const auto& [kind, source] : sources_) {
     findings_.note_claim(kind);
+    if (read_ahead_[kind].has_backlog()) findings_.note_backlog(kind);
     // An unreadable kind offers no job, so nothing else would repeat that read.
     FreshRows none;
     if (findings_.summary(kind).failures.contains(Findings::Read::claimed_jobs))

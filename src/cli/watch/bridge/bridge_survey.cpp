@@ -26,12 +26,16 @@ DatabaseTime Bridge::read_clock() {
 
 SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& from) {
   const Source& source = sources_.at(kind);
-  findings_.note_survey(kind);
-  if (!from.id) source.batch.begin_round();
-  return read_surveyed_workers(
-      read(source, Findings::Read::workers,
-           Source::batch_settings(from) +
-               select_surveyed_workers("(" + source.workers_query(from) + ") AS workers")));
+  if (!from.id) {
+    findings_.note_survey(kind);
+    source.batch.begin_round();
+  }
+  const std::string query =
+      select_surveyed_workers("(" + source.workers_query(from) + ") AS workers");
+  SurveyBatch batch = read_surveyed_workers(read(
+      source, Findings::Read::workers, [&] { return source.read_batch(queue_, {}, query, from); }));
+  findings_.note_batch(kind, batch);
+  return batch;
 }
 
 JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& from,
@@ -76,7 +80,7 @@ SightingsByName Bridge::read_sightings(const std::string& kind,
                                        std::span<const std::string> names) {
   const Source& source = sources_.at(kind);
   if (auto early = side_reads_.take_sightings(kind, names)) return std::move(*early);
-  SightingsByName found = read_sighting_rows(queue_.call(source, sightings_query(source, names)));
+  SightingsByName found = read_sighting_rows(queue_.call(source, sightings_call(source, names)));
   side_reads_.note_names(kind, names);
   return found;
 }
@@ -93,7 +97,7 @@ std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Prese
   if (duty.place.empty()) return {};
   if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
   const Source& source = sources_.at(duty.kind);
-  const Result rows = heartbeats_->call(source, heartbeat_script(source, owner, duty.place));
+  const Result rows = heartbeats_->call(source, heartbeat_call(source, owner, duty.place));
   std::vector<std::string> places;
   places.reserve(rows.rows());
   for (int row = 0; row < rows.rows(); ++row) places.emplace_back(rows.text(row, 0));

@@ -1,11 +1,20 @@
 #include "cli/watch/bridge/findings.hpp"
 
+#include <algorithm>
+
 #include <nlohmann/json.hpp>
 
 #include "cli/output.hpp"
 #include "client/survey/pg_store.hpp"
 
 namespace ql3::cli::watch {
+
+namespace {
+
+// A rest resumes one pass after a routine survey, which needs a pull only if it has news.
+constexpr Clock::Length rest_overhang = std::chrono::seconds(3);
+
+}  // namespace
 
 void Findings::note_probe(const std::string& kind, const std::string& probe) {
   if (probe.starts_with("process:")) return;
@@ -21,12 +30,31 @@ void Findings::note_claim(const std::string& kind) {
 void Findings::note_survey(const std::string& kind) {
   const std::lock_guard lock(mutex_);
   summaries_[kind].is_surveyed = true;
-  summaries_[kind].is_resting = false;
+  summaries_[kind].rest_ends =
+      std::min(summaries_[kind].rest_ends, BootClock::now() + rest_overhang);
+  loads_[kind].begun = BootClock::now();
+  loads_[kind].current.clear();
+}
+
+void Findings::note_batch(const std::string& kind, const SurveyBatch& batch) {
+  const std::lock_guard lock(mutex_);
+  Loads& loads = loads_[kind];
+  for (const auto& [worker, load] : batch.workers) loads.current[worker].add(load);
+  if (batch.next) return;
+  Census& census = summaries_[kind].census;
+  census = {loads.begun, 0, census.version + (loads.current == loads.previous ? 0 : 1)};
+  for (const auto& [worker, load] : loads.current) census.jobs += load.jobs;
+  loads.previous.swap(loads.current);
+}
+
+void Findings::note_backlog(const std::string& kind) {
+  const std::lock_guard lock(mutex_);
+  summaries_[kind].backlog_seen = BootClock::now();
 }
 
 void Findings::note_rest(const std::string& kind) {
   const std::lock_guard lock(mutex_);
-  summaries_[kind].is_resting = true;
+  summaries_[kind].rest_ends = Clock::Time::max();
 }
 
 void Findings::note_results(const std::string& kind, const WorkerResults& results,

@@ -18,21 +18,35 @@ class Findings {
   // The supervisor's reads of the queue. Each can fail while the others work.
   enum class Read { clock, workers, jobs, claimed_jobs };
 
+  // The last complete survey.
+  struct Census {
+    Clock::Time begun;
+    std::int64_t jobs = 0;
+    std::int64_t version = 0;  // changes when a job starts or ends
+  };
+
   struct Summary {
+    Census census;
+    Clock::Time backlog_seen;  // when more jobs last awaited a requeue than one claim takes
     bool has_claimed = false;  // its first pass has begun
     bool is_surveyed = false;  // otherwise a custom probe checks each job
-    bool is_resting = false;   // every job has a live wrapper, and the survey is left out
+    Clock::Time rest_ends;
     std::string probe_scheme;  // "kubernetes" or "custom"; empty for the process probe alone
     std::int64_t version = 0;  // of the results
     std::optional<Clock::Time> checked;
     std::chrono::seconds valid_for{};
     std::map<Read, std::string> failures;
+
+    // Whether every job has a live wrapper, and most surveys are left out.
+    bool is_resting() const { return BootClock::now() < rest_ends; }
   };
 
   // `probe` is the probe's identity.
   void note_probe(const std::string& kind, const std::string& probe);
   void note_claim(const std::string& kind);
   void note_survey(const std::string& kind);
+  void note_batch(const std::string& kind, const SurveyBatch& batch);
+  void note_backlog(const std::string& kind);
   void note_rest(const std::string& kind);
   void note_results(const std::string& kind, const WorkerResults& results,
                     std::chrono::seconds valid_for);
@@ -47,8 +61,14 @@ class Findings {
   std::string results_json(const std::string& kind, Clock::Time checked);
 
  private:
+  struct Loads {
+    Clock::Time begun;
+    std::map<std::string, Workload> current, previous;  // by worker
+  };
+
   std::mutex mutex_;
   std::map<std::string, Summary> summaries_;
+  std::map<std::string, Loads> loads_;
   std::map<std::string, WorkerResults> results_;
   std::map<std::string, JobChecks> job_checks_;
 };

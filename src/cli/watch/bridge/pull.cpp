@@ -61,6 +61,17 @@ std::string shown_columns_literal() {
   return fmt::format("'{{{},{}}}'", fmt::join(job_type_columns, ","), wrapper_host_column);
 }
 
+// The rows of the WITH query `oldest`. To find them by age, a preset would sort all its jobs again.
+std::string oldest_jobs_query(const Source& source, const SurveyPosition& from) {
+  if (source.is_preset && !source.reads_names) {
+    return source.jobs_where("s.id = ANY (ARRAY(SELECT id FROM oldest))");
+  }
+  return fmt::format(
+      "{} ORDER BY s.lost_at, s.id LIMIT {}",
+      source.reads_names ? source.jobs_where("true", from) : source.jobs_where("true"),
+      oldest_healthy_jobs_max);
+}
+
 // Adds one batch to the value of ql3_watch.pulls.healthy.
 void add_healthy_jobs(nlohmann::json& healthy, const Parameter& counts, const Parameter& oldest) {
   if (oldest) healthy["oldest"] = nlohmann::json::parse(*oldest);
@@ -96,10 +107,7 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
   ScriptValues values = {
       {"home", source.schema},
       {"kind", presets::sql_literal(source.kind)},
-      {"alive", presets::sql_literal(here.text(0, 1))},
-      {"requested", presets::sql_literal(here.text(0, 2))},
       {"workers", source.by_worker("array_agg(id) AS ids, array_agg(lost_at) AS lost_ats")},
-      {"all_jobs", source.jobs_where("true")},
       {"detail_columns", shown_columns_literal()},
       {"next", Source::next_position}};
   nlohmann::json healthy = {{"oldest", nlohmann::json::array()},
@@ -114,15 +122,18 @@ std::int64_t pull_jobs(Connection& control, Remote& queue, const Source& source,
     const auto known =
         std::span(unseen).first(std::min<std::size_t>(unseen.size(), 2 * BatchSize::largest));
     values["batch"] = source.batch_tables(from);
-    if (source.reads_names) values["all_jobs"] = source.jobs_where("true", from);
+    values["oldest_jobs"] = oldest_jobs_query(source, from);
     values["room"] = std::to_string(room);
     values["oldest_room"] = std::to_string(from.id ? 0 : oldest_healthy_jobs_max);
-    values["known"] = presets::sql_literal(hash_array(known));
+    Recurring call;
+    values["alive"] = call.argument(here.text(0, 1), "bigint[]");
+    values["requested"] = call.argument(here.text(0, 2), "text[]");
+    values["known"] = call.argument(hash_array(known), "bigint[]");
     // IS TRUE makes it a hashed subplan, whose cost does not depend on row estimates.
     values["jobs"] = source.jobs_where(
         "EXISTS (SELECT FROM wanted) AND (s.id IN (SELECT id FROM wanted)) IS TRUE", from);
     const Result there =
-        queue.call(source, Source::batch_settings(from) + fill_script(pull_batch_query, values));
+        source.read_batch(queue, call, fill_script(pull_batch_query, values), from);
 
     const RowHashes hashes = parse_hashes(there.optional_text(0, 1));
     const std::unordered_set<std::int64_t> seen(hashes.begin(), hashes.end());

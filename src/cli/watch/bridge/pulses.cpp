@@ -29,8 +29,10 @@ std::map<std::string, std::string> Pulses::read(Remote& queue,
     for (const Source* source : group) {
       query += fmt::format("{} {}()", query.empty() ? "SELECT" : ",", source->pulse);
     }
+    Recurring call;
+    call.add(query);
     try {
-      const Result row = queue.call(*group.front(), query);
+      const Result row = queue.call(*group.front(), call);
       for (std::size_t at = 0; at < group.size(); ++at) {
         const Parameter pulse = row.optional_text(0, static_cast<int>(at));
         if (pulse) pulses.emplace(group[at]->kind, *pulse);

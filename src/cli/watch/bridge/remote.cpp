@@ -34,13 +34,12 @@ bool is_refused_connection(const StoreError& error) {
 }  // namespace
 
 // An error of a statement keeps the session: after a password has changed, no new one can be had.
-Result Remote::call(const SourceName& source, const std::string& statements) {
+Result Remote::attempt(const std::function<Result()>& work) {
   const std::lock_guard lock(mutex_);
   if (refusal_ && BootClock::now() < next_attempt_) throw StoreError(*refusal_);
   if (!std::exchange(refusal_, std::nullopt)) backoff_ = {};
   try {
-    return connection_.query_script(remote_call_start + set_local_role(source.owner) + statements,
-                                    remote_call_limit);
+    return work();
   } catch (const StoreError& error) {
     // Otherwise each of up to 256 kinds would try for itself, while the server is full or starting.
     if (is_refused_connection(error)) {
@@ -54,6 +53,44 @@ Result Remote::call(const SourceName& source, const std::string& statements) {
     connection_.drop();  // the next call may find a new primary
     throw StoreError(StoreCode::read_only, "the queue's database is read-only");
   }
+}
+
+Result Remote::run(const SourceName& source, const std::string& script) {
+  return connection_.query_script(remote_call_start + set_local_role(source.owner) + script,
+                                  remote_call_limit);
+}
+
+Result Remote::call(const SourceName& source, const std::string& statements) {
+  return attempt([&] { return run(source, statements); });
+}
+
+// Returns nullopt if the plain script must run.
+std::optional<Result> Remote::run_prepared(const SourceName& source, const Recurring& statements) {
+  const std::string script = plans_.script(statements, connection_.own_backend(remote_call_limit));
+  if (script.empty()) return std::nullopt;
+  const Clock::Time started = BootClock::now();
+  try {
+    Result rows = run(source, script);
+    plans_.note_run(statements, BootClock::now() - started);
+    return rows;
+  } catch (const StoreError& error) {
+    plans_.forget_session();
+    // A proxy may reset or replace the session, and a migration may change the type of a result.
+    const bool is_unusable = error.sqlstate() == "26000" || error.sqlstate() == "0A000";
+    if (!is_unusable && error.code() != StoreCode::cancelled) throw;
+    plans_.note_run(statements, BootClock::now() - started, is_unusable);
+    return std::nullopt;
+  }
+}
+
+Result Remote::call(const SourceName& source, const Recurring& statements) {
+  return attempt([&] {
+    if (std::optional<Result> prepared = run_prepared(source, statements)) return *prepared;
+    const Clock::Time started = BootClock::now();
+    Result rows = run(source, statements.plain_script());
+    plans_.note_run(statements, BootClock::now() - started);
+    return rows;
+  });
 }
 
 void Remote::listen(const std::string& channel) {

@@ -2,12 +2,14 @@
 // a queue whose database has no extension. See docs/6-reference/watch.md.
 #pragma once
 
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <span>
 #include <string>
 
 #include "cli/control/registration.hpp"
+#include "cli/watch/bridge/recurring.hpp"
 #include "client/base/retry.hpp"
 #include "client/connection.hpp"
 #include "client/store_error.hpp"
@@ -23,14 +25,20 @@ class Remote {
   // Runs as the owner of the source's shared tables, and returns the rows of the last SELECT.
   // Throws StoreError, also if the server is read-only.
   Result call(const SourceName& source, const std::string& statements);
+  Result call(const SourceName& source, const Recurring& statements);
 
   // See Connection. Other calls wait for await_notification().
   void listen(const std::string& channel);
   bool await_notification(Clock::Time until, std::stop_token stop);
 
  private:
+  Result attempt(const std::function<Result()>& work);
+  Result run(const SourceName& source, const std::string& script);
+  std::optional<Result> run_prepared(const SourceName& source, const Recurring& statements);
+
   std::mutex mutex_;
   Connection connection_;
+  KeptPlans plans_;
   // After a failed connection, calls repeat its error until it is time for the next attempt.
   std::optional<StoreError> refusal_;
   Clock::Time next_attempt_;

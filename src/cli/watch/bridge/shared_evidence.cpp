@@ -3,7 +3,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/remote.hpp"
@@ -55,6 +55,15 @@ std::string sightings_query(const SourceName& source, std::span<const std::strin
   return on_sightings(evidence_sql::select_sightings, source, {names});
 }
 
+Recurring sightings_call(const SourceName& source, std::span<const std::string> names) {
+  Recurring call;
+  call.add(adapt_statement(
+      evidence_sql::select_sightings, evidence_sql::sightings_table,
+      source.schema + ".ql3_watch_sightings",
+      {call.argument(source.kind), call.argument(array_parameter(names), "text[]")}));
+  return call;
+}
+
 std::string record_sightings_script(const SourceName& source, const SightingsByName& sightings,
                                     std::span<const std::string> used_names) {
   const auto [names, places, facts] = SightingColumns(sightings);
@@ -68,22 +77,24 @@ std::string record_sightings_script(const SourceName& source, const SightingsByN
       on_sightings(evidence_sql::prune_sightings, source, {names}));
 }
 
-std::string heartbeat_script(const SourceName& source, const std::string& owner,
-                             const std::string& place) {
+Recurring heartbeat_call(const SourceName& source, const std::string& owner,
+                         const std::string& place) {
   const std::string table = source.schema + ".ql3_watch_presence";
-  // Unlike the extension's table, this one has no results: those are in ql3_watch_reports.
-  const std::string occupied_places =
-      adapt_statement(evidence_sql::occupied_places, evidence_sql::presence_table,
-                      fmt::format("(SELECT *, NULL::timestamptz AS checked_at FROM {})", table),
-                      {kind_literal(source)});
-  return fmt::format(R"(
-      INSERT INTO {0} VALUES ({1}, {2}, {3})
-          ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now();
+  Recurring call;
+  const std::string row[] = {call.argument(source.kind), call.argument(owner),
+                             call.argument(place)};
+  call.add(fmt::format(
+      "INSERT INTO {} VALUES ({}) ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now()", table,
+      fmt::join(row, ", ")));
+  call.add(fmt::format(R"(
       DELETE FROM {0} WHERE ctid = ANY (ARRAY(
-        SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED));
-      {4})",
-                     table, kind_literal(source), presets::sql_literal(owner),
-                     presets::sql_literal(place), occupied_places);
+        SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED)))",
+                       table));
+  // Unlike the extension's table, this one has no results: those are in ql3_watch_reports.
+  call.add(adapt_statement(
+      evidence_sql::occupied_places, evidence_sql::presence_table,
+      fmt::format("(SELECT *, NULL::timestamptz AS checked_at FROM {})", table), {row[0]}));
+  return call;
 }
 
 }  // namespace ql3::cli::watch

@@ -5,19 +5,21 @@
 #include <string>
 
 #include "cli/control/registration.hpp"
+#include "cli/watch/bridge/recurring.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {
 
 // What ql3_sightings returns.
 std::string sightings_query(const SourceName& source, std::span<const std::string> names);
+Recurring sightings_call(const SourceName& source, std::span<const std::string> names);
 
 // What ql3_record_sightings does.
 std::string record_sightings_script(const SourceName& source, const SightingsByName& sightings,
                                     std::span<const std::string> used_names);
 
 // Records a heartbeat, and returns what ql3_heartbeat returns.
-std::string heartbeat_script(const SourceName& source, const std::string& owner,
-                             const std::string& place);
+Recurring heartbeat_call(const SourceName& source, const std::string& owner,
+                         const std::string& place);
 
 }  // namespace ql3::cli::watch

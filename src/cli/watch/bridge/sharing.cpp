@@ -6,7 +6,6 @@
 
 #include "cli/control/script.hpp"
 #include "cli/log.hpp"
-#include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 
 namespace ql3::cli::watch {
@@ -23,24 +22,27 @@ constexpr const char* read_shared_query =
 #include "cli/watch/bridge/sql/read_shared.sql.inc"
     ;
 
-constexpr const char* publish_report_script = R"(
-DELETE FROM {table} WHERE ctid = ANY (ARRAY(
-  SELECT ctid FROM {table} WHERE seen_at < now() - interval '1 hour' FOR UPDATE SKIP LOCKED));
-INSERT INTO {table} AS r
-SELECT '{kind}', {watcher}, now(), {stopped}, checked, checked + {valid} * interval '1 s',
-       {version}, {results}::jsonb
-  FROM (SELECT now() - {age} * interval '1 ms') AS results (checked)
+constexpr const char* prune_reports_statement = R"(
+DELETE FROM @table@ WHERE ctid = ANY (ARRAY(
+  SELECT ctid FROM @table@ WHERE seen_at < now() - interval '1 hour' FOR UPDATE SKIP LOCKED)))";
+
+constexpr const char* publish_report_statement = R"(
+INSERT INTO @table@ AS r
+SELECT @kind@, @watcher@, now(), @stopped@, checked, checked + @valid@ * interval '1 s',
+       @version@, @results@
+  FROM (SELECT now() - @age@ * interval '1 ms') AS results (checked)
     ON CONFLICT (kind, watcher) DO UPDATE
    SET seen_at = excluded.seen_at, stopped = excluded.stopped, checked_at = excluded.checked_at,
        expires_at = excluded.expires_at, version = excluded.version,
-       results = coalesce(excluded.results, r.results);)";
+       results = coalesce(excluded.results, r.results))";
 
 // A job that ends between two checks leaves no result that would tell ql3 doctor of the probe.
 // Earlier releases share the table and read only the rows of their kinds, none of which has a
 // space.
-constexpr const char* publish_probe_script = R"(
-INSERT INTO {table} VALUES ('{kind} probe', {watcher}, now(), false, NULL, NULL, 0, '"{scheme}"')
-    ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results;)";
+constexpr const char* publish_probe_statement = R"(
+INSERT INTO @table@
+VALUES (@kind@ || ' probe', @watcher@, now(), false, NULL, NULL, 0, to_jsonb(@scheme@))
+    ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
 
 }  // namespace
 
@@ -53,44 +55,50 @@ Sharing::Sharing(Participant self, Source source, Findings& findings, Remote& qu
       control_(control) {}
 
 // A watcher that cannot read the queue recovers nothing, so it must not count as running.
-std::string Sharing::publication(const Findings::Summary& found, bool stopped) {
+Recurring Sharing::publication(const Findings::Summary& found, bool stopped) {
   if (!self_.publishes || !found.has_claimed) return {};
   const bool sends_results = (found.is_surveyed || found.checked) &&
                              (!results_are_stored_ || found.version != published_.version);
-  std::string results = "NULL";
+  std::string results, age;
   if (sends_results) {
-    results = presets::sql_literal(
-        findings_.results_json(source_.kind, found.checked.value_or(BootClock::now())));
+    results = findings_.results_json(source_.kind, found.checked.value_or(BootClock::now()));
   }
-  std::string age = "NULL::integer";
   if (found.checked) {
     age =
         std::to_string(std::chrono::ceil<Milliseconds>(BootClock::now() - *found.checked).count());
   }
-  std::string script = publish_report_script;
-  if (!found.probe_scheme.empty()) script += publish_probe_script;
-  return fmt::format(fmt::runtime(script), fmt::arg("table", source_.schema + ".ql3_watch_reports"),
-                     fmt::arg("kind", source_.kind),
-                     fmt::arg("watcher", presets::sql_literal(self_.name)),
-                     fmt::arg("stopped", stopped || !is_readable_), fmt::arg("age", age),
-                     fmt::arg("valid", found.valid_for.count()), fmt::arg("version", found.version),
-                     fmt::arg("results", results), fmt::arg("scheme", found.probe_scheme));
+  Recurring call;
+  const ScriptValues values = {
+      {"table", source_.schema + ".ql3_watch_reports"},
+      {"kind", call.argument(source_.kind)},
+      {"watcher", call.argument(self_.name)},
+      {"stopped", call.argument(stopped || !is_readable_ ? "true" : "false", "boolean")},
+      {"age", call.argument(age, "bigint")},
+      {"valid", call.argument(std::to_string(found.valid_for.count()), "bigint")},
+      {"version", call.argument(std::to_string(found.version), "bigint")},
+      {"results", call.argument(results, "jsonb")},
+      {"scheme", call.argument(found.probe_scheme)}};
+  call.add(fill_script(prune_reports_statement, values));
+  call.add(fill_script(publish_report_statement, values));
+  if (!found.probe_scheme.empty()) call.add(fill_script(publish_probe_statement, values));
+  return call;
 }
 
 void Sharing::exchange(const std::string& requested) {
   if (!source_.is_shared()) return;
   exchanged_ = BootClock::now();
   const Findings::Summary found = findings_.summary(source_.kind);
+  Recurring call = publication(found, false);
   const ScriptValues values = {{"home", source_.schema},
-                               {"kind", presets::sql_literal(source_.kind)},
-                               {"watcher", presets::sql_literal(self_.name)},
+                               {"kind", call.argument(source_.kind)},
+                               {"watcher", call.argument(self_.name)},
                                {"has_cache", self_.has_cache ? "true" : "false"},
-                               {"loaded_versions", presets::sql_literal(loaded_versions_)},
-                               {"loaded_entry", loaded_entry_},
-                               {"requested", presets::sql_literal(requested)}};
+                               {"loaded_versions", call.argument(loaded_versions_, "jsonb")},
+                               {"loaded_entry", call.argument(loaded_entry_, "bigint")},
+                               {"requested", call.argument(requested, "text[]")}};
+  call.add(fill_script(read_shared_query, values));
   try {
-    const Result shared =
-        queue_.call(source_, publication(found, false) + fill_script(read_shared_query, values));
+    const Result shared = queue_.call(source_, call);
     published_ = found;
     was_readable_ = is_readable_;
     // A crash or failover of the queue's server empties the unlogged table.
@@ -119,7 +127,8 @@ void Sharing::exchange_if_due() {
   // A custom probe has new results all the time, and they are large.
   const bool is_checked_again = found.is_surveyed ? found.checked != published_.checked
                                                   : found.checked && !published_.checked;
-  const bool has_news = is_checked_again || is_readable_ != was_readable_;
+  const bool is_unchanged = found.is_resting() && found.version == published_.version;
+  const bool has_news = (is_checked_again && !is_unchanged) || is_readable_ != was_readable_;
   Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
   // ql3 doctor may follow the start at once.
   if (found.has_claimed != published_.has_claimed ||
@@ -130,10 +139,10 @@ void Sharing::exchange_if_due() {
 }
 
 bool Sharing::announce_stop() {
-  const std::string script = publication(findings_.summary(source_.kind), true);
-  if (!source_.is_shared() || script.empty()) return true;
+  const Recurring call = publication(findings_.summary(source_.kind), true);
+  if (!source_.is_shared() || call.is_empty()) return true;
   try {
-    queue_.call(source_, script);
+    queue_.call(source_, call.plain_script());
   } catch (const StoreError& error) {
     log::write(log::Rank::debug, error.what());  // the report expires by itself
     return !error.sqlstate().empty();

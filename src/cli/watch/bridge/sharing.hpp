@@ -34,7 +34,7 @@ class Sharing {
   bool is_checked_elsewhere() const { return is_checked_elsewhere_; }
 
  private:
-  std::string publication(const Findings::Summary& found, bool stopped);
+  Recurring publication(const Findings::Summary& found, bool stopped);
 
   const Participant self_;
   const Source source_;
@@ -48,7 +48,7 @@ class Sharing {
   bool was_readable_ = true;  // at the last exchange
   bool results_are_stored_ = false;
   std::string loaded_versions_ = "{}";
-  std::string loaded_entry_ = "NULL";
+  std::string loaded_entry_;
   bool is_checked_elsewhere_ = false;
 };
 

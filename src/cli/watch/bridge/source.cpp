@@ -80,6 +80,16 @@ std::string Source::batch_settings(const SurveyPosition& from) {
   return from.id ? "SET LOCAL enable_sort = off;" : "";
 }
 
+Result Source::read_batch(Remote& queue, Recurring call, const std::string& query,
+                          const SurveyPosition& from) const {
+  // A preset's view looks for most damage only while it is planned.
+  const bool recurs = !from.id && (!is_preset || !intact.empty());
+  if (recurs && is_preset) call.add(fmt::format("SELECT {}(true)", intact));
+  call.add(query);
+  if (recurs) return queue.call(*this, call);
+  return queue.call(*this, batch_settings(from) + call.plain_script());
+}
+
 std::string Source::workers_query(const SurveyPosition& from) const {
   const worker_grouping grouping = grouping_of(*this);
   return on_batch(workers_of_batch(grouping.key, grouping.group_by, std::to_string(batch.jobs())),

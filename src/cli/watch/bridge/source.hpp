@@ -35,6 +35,9 @@ struct Source : SourceName {
 
   // Statements that must precede a query on the batch.
   static std::string batch_settings(const SurveyPosition& from);
+  // Adds a query on the batch to `call`, which has its arguments, and runs it. Throws StoreError.
+  Result read_batch(Remote& queue, Recurring call, const std::string& query,
+                    const SurveyPosition& from) const;
   // These return what ql3_survey and ql3_survey_jobs would, except for the column claim.
   std::string workers_query(const SurveyPosition& from) const;
   std::string jobs_query(const SurveyPosition& from, std::span<const std::string> workers) const;

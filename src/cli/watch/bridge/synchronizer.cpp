@@ -28,6 +28,7 @@ constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
 // their own pull. The sum of these two must be well below the life of a mirror.
 constexpr Clock::Length resting_period = std::chrono::seconds(5);
 constexpr Clock::Length resting_pull_pause = std::chrono::seconds(15);
+constexpr Clock::Length backlog_life = std::chrono::seconds(1);
 
 // A long pull is followed by a rest, also if it failed: the queue's server may be overloaded.
 Clock::Time next_pull(Clock::Time started) {
@@ -104,7 +105,8 @@ bool Synchronizer::may_have_requests() noexcept {
 
 bool Synchronizer::is_resting(const Tracked& kind) {
   const Findings::Summary found = findings_.summary(kind.source.kind);
-  return found.is_resting && found.version == kind.pulled_version && found.failures.empty() &&
+  return found.is_resting() && found.version == kind.pulled_version &&
+         found.census.version == kind.pulled_census && found.failures.empty() &&
          kind.failure.empty();
 }
 
@@ -163,7 +165,14 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   } else {
     kind.sharing.exchange_if_due();
   }
-  if (is_requested || started >= kind.resting_pull_due || !is_resting(kind)) pull(kind);
+  // A parked job must be mirrored, even if it is healthy.
+  if (holds == "{}" && is_resting(kind)) renew_mirror(kind);
+  // During a mass requeue, a pull would copy thousands of jobs that are about to leave.
+  const Findings::Summary found = findings_.summary(source.kind);
+  const bool yields = started < found.backlog_seen + backlog_life && found.failures.empty() &&
+                      kind.failure.empty() && started < kind.resting_pull_due + resting_period;
+  const bool is_pull_due = started >= kind.resting_pull_due || !is_resting(kind);
+  if (is_requested || (is_pull_due && !yields)) pull(kind);
   repeat_holds(source, holds);
   control(R"(
       WITH served AS (
@@ -191,6 +200,24 @@ void Synchronizer::repeat_holds(const Source& source, const std::string& holds) 
   }
 }
 
+// If the surveys before and after a pull found the same jobs, and the pull found no others, the
+// later survey takes the place of the next pull.
+void Synchronizer::renew_mirror(Tracked& kind) {
+  const Findings::Census census = findings_.summary(kind.source.kind).census;
+  const Clock::Time due = census.begun + resting_pull_pause;
+  if (census.version != kind.pulled_census || due <= kind.resting_pull_due) return;
+  const Milliseconds age = std::chrono::ceil<Milliseconds>(BootClock::now() - census.begun);
+  const Result renewed =
+      control(R"(
+      WITH renewed AS (
+        UPDATE ql3_watch.pulls SET pulled_at = pg_catalog.now() - $2::bigint * interval '1 ms'
+         WHERE kind = $1 AND error IS NULL AND unmirrored = $3
+           AND NOT EXISTS (SELECT FROM ql3_watch.jobs WHERE kind = $1) RETURNING 1)
+      SELECT FROM renewed)",
+              {kind.source.kind, std::to_string(age.count()), std::to_string(census.jobs)});
+  if (renewed.rows() > 0) kind.resting_pull_due = due;
+}
+
 void Synchronizer::pull(Tracked& kind) {
   const Findings::Summary found = findings_.summary(kind.source.kind);
   // The mirror would look healthy, although no death is noticed.
@@ -213,6 +240,7 @@ void Synchronizer::pull(Tracked& kind) {
   }
   kind.due = next_pull(started);
   kind.pulled_version = found.version;
+  kind.pulled_census = found.census.version;
   kind.resting_pull_due = started + resting_pull_pause;
 }
 
@@ -243,15 +271,6 @@ std::string Synchronizer::exchange_holds(Tracked& kind) {
     script += fmt::format("SELECT {}.ql3_watch_log('{}', '{{}}', {});", source.schema, source.kind,
                           presets::sql_literal(*events));
   }
-  // No requeue is possible without the logs, so their loss must be noticed before a worker dies.
-  if (source.is_shared()) {
-    script += fmt::format("SELECT FROM {0}.ql3_watch_history, {0}.ql3_watch_events WHERE false;",
-                          source.schema);
-  }
-  script += fmt::format(
-      "SELECT (SELECT jsonb_object_agg(id, h) FROM {0}.ql3_watch_holds AS h"
-      " WHERE h.kind = s.kind) FROM {0}.ql3_watch_sources AS s WHERE kind = '{1}'",
-      source.schema, source.kind);
   const Result shared = call_shared(kind, script);
   if (last_event) {
     control(
@@ -262,12 +281,24 @@ std::string Synchronizer::exchange_holds(Tracked& kind) {
   return shared.optional_text(0, 0).value_or("{}");
 }
 
-// Runs a script that ends by reading the kind's row of ql3_watch_sources.
-Result Synchronizer::call_shared(Tracked& kind, const std::string& script) {
+// Runs the statements `changes`, and returns the kind's holds.
+Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
+  const Source& source = kind.source;
+  Recurring read;
+  // No requeue is possible without the logs, so their loss must be noticed before a worker dies.
+  const std::string logs = fmt::format(
+      " AND NOT EXISTS (SELECT FROM {0}.ql3_watch_history, {0}.ql3_watch_events WHERE false)",
+      source.schema);
+  read.add(
+      fmt::format("SELECT (SELECT jsonb_object_agg(id, h) FROM {0}.ql3_watch_holds AS h"
+                  " WHERE h.kind = s.kind) FROM {0}.ql3_watch_sources AS s WHERE kind = {1}{2}",
+                  source.schema, read.argument(source.kind), source.is_shared() ? logs : ""));
   try {
     Result rows =
-        queue_.call(kind.source, fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}",
-                                             kind.source.schema, script));
+        changes.empty()
+            ? queue_.call(source, read)
+            : queue_.call(source, fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}{}",
+                                              source.schema, changes, read.plain_script()));
     kind.is_detached = rows.rows() == 0;
     if (!kind.is_detached) return rows;
   } catch (const StoreError& error) {

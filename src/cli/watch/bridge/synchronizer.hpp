@@ -44,6 +44,7 @@ class Synchronizer {
     Clock::Time resting_pull_due;
     Clock::Time resting_due;
     std::int64_t pulled_version = -1;  // of the results
+    std::int64_t pulled_census = -1;   // its version before the last pull
     std::string failure;
     bool is_unreachable = false;  // that failure was not a server's reply
     std::atomic<bool> has_unmirrored_jobs = false;
@@ -57,9 +58,10 @@ class Synchronizer {
   void step() noexcept;
   void synchronize_if_due(Tracked& kind);
   void repeat_holds(const Source& source, const std::string& holds);
+  void renew_mirror(Tracked& kind);
   void pull(Tracked& kind);
   std::string exchange_holds(Tracked& kind);
-  Result call_shared(Tracked& kind, const std::string& script);
+  Result call_shared(Tracked& kind, const std::string& changes);
   void report_failure(Tracked& kind, const std::string& reason);
 
   const Participant self_;

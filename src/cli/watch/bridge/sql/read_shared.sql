@@ -11,7 +11,7 @@ WITH others AS (
 SELECT (SELECT coalesce(json_agg(report), '[]') FROM (
           SELECT watcher, stopped, version, now() - seen_at AS seen, now() - checked_at AS checked,
                  now() - expires_at AS expired,
-                 CASE WHEN NOT @loaded_versions@::jsonb @> jsonb_build_object(watcher, version)
+                 CASE WHEN NOT @loaded_versions@ @> jsonb_build_object(watcher, version)
                       THEN results END AS results
             -- The last results of stopped watchers still tell which workers were alive.
             FROM others WHERE running OR nth <= 3) AS report),
@@ -19,7 +19,7 @@ SELECT (SELECT coalesce(json_agg(report), '[]') FROM (
          WHERE @has_cache@ AND kind = @kind@
            AND (entry > (SELECT first FROM entries) AND entry <= (SELECT last FROM entries)
                 AND supervisor IS DISTINCT FROM @watcher@
-                OR id = ANY (@requested@::text[]))),
+                OR id = ANY (@requested@))),
        (SELECT last FROM entries),
        (SELECT coalesce(bool_and(results IS NULL), false) FROM others WHERE running),
        EXISTS (SELECT FROM @home@.ql3_watch_reports
