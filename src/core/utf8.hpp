@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 namespace ql3 {
@@ -31,6 +32,16 @@ constexpr std::size_t utf8_character(std::string_view value, std::size_t at) noe
     return 4;
   }
   return 0;
+}
+
+// REQUIRES: one well-formed UTF-8 character.
+constexpr std::uint32_t decode_code_point(std::string_view character) noexcept {
+  std::uint32_t value = static_cast<unsigned char>(character.front());
+  if (character.size() > 1) value &= 0x7FU >> character.size();
+  for (const char byte : character.substr(1)) {
+    value = (value << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
+  }
+  return value;
 }
 
 // Of one well-formed character: C0, DEL or C1. They steer terminals, and a line feed begins a line.

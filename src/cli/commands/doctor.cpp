@@ -9,6 +9,7 @@
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/findings/examiner.hpp"
+#include "cli/findings/output.hpp"
 #include "cli/notify/message.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/max_wait.hpp"
@@ -34,23 +35,20 @@ std::string statement_of(const findings::Finding& finding) {
 
 void print_diagnosis_json(const findings::Report& report, const std::string& dsn) {
   using Json = nlohmann::ordered_json;
-  const auto text_or_null = [](const std::string& text) {
-    return text.empty() ? Json() : Json(text);
-  };
+  using findings::or_null;
   Json list = Json::array();
   for (const findings::Finding& finding : report.findings) {
     list.push_back({{"level", name_of(finding.severity)},
                     {"check", finding.check},
-                    {"kind", text_or_null(finding.kind)},
-                    {"subject", text_or_null(finding.subject)},
+                    {"kind", or_null(finding.kind)},
+                    {"subject", or_null(finding.subject)},
                     {"text", statement_of(finding)},
-                    {"fix", text_or_null(finding.full_fix(dsn))}});
+                    {"fix", or_null(finding.full_fix(dsn))}});
   }
-  const oncall::Seconds& seen = report.watcher_seen;
   fmt::print("{}\n", json_text(Json{{"ok", !report.has_failure()},
                                     {"database", report.database},
                                     {"kinds", report.kinds},
-                                    {"watcher_seen_seconds", seen ? Json(*seen) : Json()},
+                                    {"watcher_seen_seconds", or_null(report.watcher_seen)},
                                     {"findings", list}}));
 }
 
@@ -98,12 +96,9 @@ findings::Finding send_test_message(const std::string& url, const std::string& d
   const std::string fault = notify::post_message(url, default_owner(), test, {}).fault;
   if (fault.empty())
     return {findings::Severity::ok, "notify", {}, {}, "the test message was delivered"};
-  return {findings::Severity::fail,
-          "notify_failed",
-          {},
-          {},
-          fmt::format("the test message was not delivered ({})", fault),
-          "correct QL3_NOTIFY, or the proxy variables"};
+  return findings::failure("notify_failed",
+                           fmt::format("the test message was not delivered ({})", fault),
+                           "correct QL3_NOTIFY, or the proxy variables");
 }
 
 findings::Report examine_for_doctor(const DoctorOptions& options) {

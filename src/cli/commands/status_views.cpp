@@ -10,6 +10,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
+#include "cli/presets/template.hpp"
 #include "client/store_error.hpp"
 #include "core/parking.hpp"
 #include "core/utf8.hpp"
@@ -106,7 +107,7 @@ const Query queries[] = {
     {"crash_loops",
      "jobs that keep killing workers",
      "SELECT kind, id, deaths, " + oncall::age_of("last_death") + " FROM (" +
-         oncall::recent_deaths_query() +
+         oncall::recent_deaths_template +
          ") AS jobs WHERE deaths > 1 ORDER BY 3 DESC, 4, kind, id LIMIT 100",
      {"kind", "id", "deaths", "since_last"},
      next_of_job},
@@ -188,7 +189,9 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
     Section section{query.name, query.title, query.columns, nlohmann::ordered_json::array(),
                     query.next};
     try {
-      const Result rows = connection.query(query.statement.c_str(), {}, view_limit);
+      const std::string statement =
+          presets::fill_script(query.statement, {{"history", "ql3.history"}});
+      const Result rows = connection.query(statement.c_str(), {}, view_limit);
       for (int row = 0; row < rows.rows(); ++row) {
         nlohmann::ordered_json one;
         for (std::size_t at = 0; at < query.columns.size(); ++at) {

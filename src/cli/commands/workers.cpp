@@ -40,10 +40,10 @@ void print_workers_json(const oncall::WorkerList& list) {
   for (const oncall::WorkerSummary& worker : list.workers) {
     workers.push_back({{"kind", worker.kind},
                        {"worker", worker.label.name},
-                       {"host", worker.host.empty() ? Json() : Json(worker.host)},
+                       {"host", findings::or_null(worker.host)},
                        {"state", worker.state},
                        {"evidence", worker.evidence},
-                       {"check_age_seconds", worker.check_age ? Json(*worker.check_age) : Json()},
+                       {"check_age_seconds", findings::or_null(worker.check_age)},
                        {"jobs", worker.jobs},
                        {"oldest", findings::jobs_json(worker.oldest)}});
   }

@@ -67,15 +67,10 @@ class Examination {
     } catch (const StoreError& error) {
       if (control_ == nullptr) throw;
       // The on-call screens must work while the queue's database is down.
-      add({Severity::fail,
-           "unreadable",
-           {},
-           {},
-           fmt::format("cannot see the workers ({})", error.what())})
+      const auto is_reported = [](const auto& each) { return each.second->unreadable.has_value(); };
+      add(failure("unreadable", fmt::format("cannot see the workers ({})", error.what())))
           .is_advisory =
-          error.code() == StoreCode::denied || std::ranges::any_of(counts_, [](const auto& each) {
-            return each.second->unreadable.has_value();
-          });
+          error.code() == StoreCode::denied || std::ranges::any_of(counts_, is_reported);
     }
     for (const auto& [kind, counts] : counts_) examine_kind(kind, *counts);
     if (control_ != nullptr) add_all(examine_dispatches(*control_, report_.overview));
@@ -93,10 +88,7 @@ class Examination {
     for (Finding& finding : findings) add(std::move(finding));
   }
 
-  void add_advisory(Severity severity, const char* check, const std::string& kind,
-                    const std::string& text, const std::string& fix) {
-    add({severity, check, kind, {}, text, fix}).is_advisory = true;
-  }
+  void add_advisory(Finding finding) { add(std::move(finding)).is_advisory = true; }
 
   // An outage ends the examination. Any other error hides only one part of it.
   template <typename Read>
@@ -113,12 +105,10 @@ class Examination {
               ? "connect as the owner of the queue's tables, and grant it the observer profile"
               : fmt::format(R"(connect as role "{}", which owns the queue's tables)", queue->owner);
       // An observer need not be able to read the queue's tables, nor a standby the unlogged ones.
-      add({Severity::fail,
-           "unreadable",
-           queue == nullptr ? "" : queue->settings.kind,
-           {},
-           fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
-           is_denied && message.find("connect as") == std::string::npos ? fix : ""})
+      add(failure("unreadable",
+                  fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
+                  is_denied && message.find("connect as") == std::string::npos ? fix : "")
+              .of(queue == nullptr ? "" : queue->settings.kind))
           .is_advisory = is_denied || is_read_only_;
       return false;
     }
@@ -138,10 +128,8 @@ class Examination {
       supervision_ = read_supervision(connection, hidden_registries_);
     });
     if (sees_watchers_ && !hidden_registries_.empty()) {
-      add_advisory(
-          Severity::fail, "other_owner", {},
-          fmt::format("cannot see the queues of another role ({})", hidden_registries_.front()),
-          {});
+      add_advisory(failure("other_owner", fmt::format("cannot see the queues of another role ({})",
+                                                      hidden_registries_.front())));
     }
     for (const presets::Queue& queue : reader.queues()) {
       if (is_covered(queue.settings.kind)) examine_queue(reader, queue);
@@ -151,8 +139,8 @@ class Examination {
         examine_view(reader, kind);
     }
     if (report_.kinds.empty() && sees_watchers_) {
-      add_advisory(Severity::fail, "no_queue", {}, "no queue was found in this database",
-                   "run ql3 watch, which suggests the options for a table of your own");
+      add_advisory(failure("no_queue", "no queue was found in this database",
+                           "run ql3 watch, which suggests the options for a table of your own"));
     }
     add_all(examine_workers(fleets_, sessions_));
     examine_notifier();
@@ -163,10 +151,10 @@ class Examination {
   void examine_dumps(Connection& connection) {
     for (const watch::LostDump& lost : watch::find_lost_dumps(connection)) {
       if (lost.grants.find("GRANT ") == std::string::npos) continue;
-      add_advisory(
-          Severity::warn, "dump_denied", {},
+      add_advisory(warning(
+          "dump_denied",
           fmt::format(R"(pg_dump fails for role "{}", which cannot read ql3's tables)", lost.role),
-          "to allow that, run: " + lost.grants);
+          "to allow that, run: " + lost.grants));
     }
   }
 
@@ -183,12 +171,9 @@ class Examination {
       fault = session.name.substr(notify_fault_prefix.size());
     }
     if (fault.empty()) return;
-    add({Severity::fail,
-         "notify_failed",
-         {},
-         {},
-         fmt::format("the watcher cannot deliver its notifications ({})", fault),
-         "correct its QL3_NOTIFY, and try that with ql3 doctor --test-notify"});
+    add(failure("notify_failed",
+                fmt::format("the watcher cannot deliver its notifications ({})", fault),
+                "correct its QL3_NOTIFY, and try that with ql3 doctor --test-notify"));
   }
 
   // Reads the kind's jobs from what its watchers share, unless the control database has them.
@@ -224,7 +209,7 @@ class Examination {
   void examine_kind(const std::string& kind, const oncall::KindCounts& counts) {
     const auto report = [&](const char* check, const char* title,
                             const std::string& text) -> Finding& {
-      Finding& finding = add({Severity::fail, check, kind, {}, text});
+      Finding& finding = add(failure(check, text).of(kind));
       finding.title = title + kind;
       return finding;
     };
@@ -256,12 +241,9 @@ class Examination {
       return;
     }
     if (counts.capped && !report_.overview.kinds.contains(kind)) {
-      add({Severity::warn,
-           "jobs_capped",
-           kind,
-           {},
-           "only the oldest running jobs were checked",
-           "run ql3 status, which checks more"});
+      add(warning("jobs_capped", "only the oldest running jobs were checked",
+                  "run ql3 status, which checks more")
+              .of(kind));
     }
     const auto fleet = std::ranges::find(fleets_, kind, &SupervisedFleet::kind);
     add_all(examine_jobs(
@@ -274,23 +256,20 @@ class Examination {
     const std::string& kind = queue.settings.kind;
     if (queue.installed_revision < queue.preset.revision) {
       const bool is_blind = queue.installed_revision < first_revision_with_takers;
-      add_advisory(is_blind ? Severity::fail : Severity::warn, "preset_outdated", kind,
-                   fmt::format("the preset is outdated (revision {} of {}){}",
-                               queue.installed_revision, queue.preset.revision,
-                               is_blind ? ", so the workers of short jobs are not seen" : ""),
-                   "run ql3 watch --yes, or " + presets::repair_command(queue));
+      const std::string text = fmt::format(
+          "the preset is outdated (revision {} of {}){}", queue.installed_revision,
+          queue.preset.revision, is_blind ? ", so the workers of short jobs are not seen" : "");
+      const std::string fix = "run ql3 watch --yes, or " + presets::repair_command(queue);
+      add_advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind));
       return true;
     }
     const std::string damage = presets::find_damage(reader.connection(), queue);
     if (damage.empty()) return true;
     const bool is_harmless =
         damage.ends_with("recovery continues") || damage.ends_with("recovery is slow");
-    Finding& finding = add({is_harmless ? Severity::warn : Severity::fail,
-                            "preset_damaged",
-                            kind,
-                            {},
-                            damage,
-                            "run " + presets::repair_command(queue)});
+    const std::string fix = "run " + presets::repair_command(queue);
+    Finding& finding =
+        add((is_harmless ? warning : failure)("preset_damaged", damage, fix).of(kind));
     if (is_harmless) return true;
     finding.state = "unreadable";
     finding.title = "Cannot read the source of " + kind;
@@ -306,10 +285,12 @@ class Examination {
       const std::int64_t changes = inspect::number_of(row, "changes").value_or(0);
       if (changes < unmatched_changes_min) continue;
       add_advisory(
-          Severity::fail, "running_never_matched", queue.settings.kind,
-          fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
-                      changes, queue.settings.table->options.running),
-          fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue)));
+          failure(
+              "running_never_matched",
+              fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
+                          changes, queue.settings.table->options.running),
+              fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue)))
+              .of(queue.settings.kind));
     }
   }
 
@@ -331,8 +312,8 @@ class Examination {
     if (queue.installed_revision == 0 && counts_.contains(kind)) return;
     report_.kinds.push_back(kind);
     if (queue.installed_revision == 0) {
-      add_advisory(Severity::fail, "not_set_up", kind, "ql3 is not set up for this queue",
-                   "run ql3 watch");
+      add_advisory(
+          failure("not_set_up", "ql3 is not set up for this queue", "run ql3 watch").of(kind));
     } else {
       bool is_readable = false;
       attempt(&queue, "the preset", [&] { is_readable = examine_preset(reader, queue); });
@@ -355,12 +336,10 @@ class Examination {
   void examine_view(inspect::QueueReader& reader, const std::string& kind) {
     report_.kinds.push_back(kind);
     read_jobs(reader.connection(), kind);
-    add({Severity::warn,
-         "custom_source",
-         kind,
-         {},
-         "this is a custom source, so its waiting jobs and idle workers are not checked",
-         "to check them, attach its table with --table"})
+    add(warning("custom_source",
+                "this is a custom source, so its waiting jobs and idle workers are not checked",
+                "to check them, attach its table with --table")
+            .of(kind))
         .is_advisory = !options_.max_wait;
     std::set<std::string> names;
     for (const WorkerVerdict& verdict : supervision_[kind].verdicts) {

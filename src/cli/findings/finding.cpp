@@ -38,6 +38,21 @@ const char* name_of(Severity severity) {
   return severity == Severity::warn ? "warn" : "fail";
 }
 
+Finding warning(const char* check, const std::string& text, const std::string& fix) {
+  return {Severity::warn, check, {}, {}, text, fix};
+}
+
+Finding failure(const char* check, const std::string& text, const std::string& fix) {
+  return {Severity::fail, check, {}, {}, text, fix};
+}
+
+Finding Finding::of(std::string its_kind, std::string its_subject) const {
+  Finding finding = *this;
+  finding.kind = std::move(its_kind);
+  finding.subject = std::move(its_subject);
+  return finding;
+}
+
 std::string Finding::heading() const {
   if (!title.empty()) return title;
   if (kind.empty()) return subject.empty() ? "ql3" : subject;

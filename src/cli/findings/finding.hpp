@@ -45,11 +45,15 @@ struct Finding {
     return !is_advisory && (severity == Severity::fail || !state.empty());
   }
   const std::string& status_name() const { return state.empty() ? check : state; }
+  Finding of(std::string its_kind, std::string its_subject = {}) const;
   // The title, or else the kind and the subject.
   std::string heading() const;
   // The fix with its command. `dsn` is the value of --dsn.
   std::string full_fix(const std::string& dsn) const;
 };
+
+Finding warning(const char* check, const std::string& text, const std::string& fix);
+Finding failure(const char* check, const std::string& text, const std::string& fix = {});
 
 struct Report {
   oncall::Overview overview;  // the jobs of the control database, if there is one

@@ -24,18 +24,11 @@ oncall::KindCounts JobSource::read_watched(const watch::SourceName& name) {
   const watch::Source& source =
       watched_.emplace(name.kind, watch::describe_source(queue_, name)).first->second;
   const std::string kind = presets::sql_literal(name.kind);
-  const std::string reports =
-      source.is_shared() ? fmt::format(
-                               "SELECT * FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped"
-                               " AND seen_at > now() - interval '20 s' AND (expires_at > now()"
-                               " OR jsonb_typeof(results) = 'object')",
-                               source.schema, kind)
-                         : "SELECT NULL::jsonb AS results, now() AS checked_at WHERE false";
   const watch::ScriptValues values = {
       {"home", source.schema},
       {"kind", kind},
       {"batch", source.batch_tables({})},
-      {"reports", reports},
+      {"reports", reports_of(source)},
       {"workers", source.by_worker("array_agg(id::text) AS ids, array_agg(lost_at) AS lost_ats,"
                                    " array_agg(started) AS starts")}};
   oncall::KindCounts counts;
@@ -63,12 +56,9 @@ std::optional<oncall::Job> JobSource::find(const std::string& kind, const std::s
                     source.jobs_where(fmt::format("s.id = {}::{}", presets::sql_literal(id),
                                                   source.types.at("id"))));
     for (const oncall::Row& row : call(source, query)) {
-      oncall::Job& job = jobs.emplace_back();
-      job.kind = kind;
-      job.id = id;
-      job.worker = oncall::label_worker(row[0]);
-      job.age = row.age(1);
-      set_details(job, row[0]);
+      jobs.push_back(
+          {.kind = kind, .id = id, .worker = oncall::label_worker(row[0]), .age = row.age(1)});
+      set_details(jobs.back(), row[0]);
     }
   } else {
     jobs = oncall::read_jobs(*control_, {.kind = kind, .id = id, .with_details = false});
@@ -81,9 +71,7 @@ std::optional<oncall::Job> JobSource::find(const std::string& kind, const std::s
 std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) {
   std::vector<oncall::Row> rows;
   if (const auto found = watched_.find(kind); found == watched_.end()) {
-    if (!loops_ && oncall::can_read_history(*control_)) {
-      loops_ = oncall::fetch(*control_, oncall::crash_loops_query("ql3.history"));
-    }
+    if (!loops_) loops_ = oncall::read_crash_loops(*control_);
     rows = loops_.value_or(rows);
   } else if (found->second.is_shared()) {
     rows =

@@ -86,10 +86,7 @@ struct HostJobs {
     const Worker& worker = group.worker.facts;
     if (worker.incarnation_state == "child_missing") {
       finding.fix = "to recover the job";
-      finding.remedy = {{},
-                        "requeue",
-                        {given.kind, group.id},
-                        {"--stop-worker", "--reason", "its process has ended"}};
+      finding.remedy = oncall::stop_suggestion({given.kind, group.id, group.state, group.worker});
       return;
     }
     const bool is_undecided = group.state == "unknown" || group.state == "unchecked";

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "cli/findings/waiting.hpp"
 #include "cli/oncall/job_details.hpp"
@@ -80,35 +79,31 @@ void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn)
   }
 }
 
-nlohmann::ordered_json jobs_json(const std::vector<oncall::Job>& jobs) {
-  using Json = nlohmann::ordered_json;
+Json jobs_json(const std::vector<oncall::Job>& jobs) {
   Json all = Json::array();
   for (const oncall::Job& job : jobs) {
-    all.push_back(
-        {{"id", job.id},
-         {"type", job.type.empty() ? Json() : Json(job.type)},
-         {"state", job.state},
-         {"age_seconds", job.age && !job.may_be_older ? Json(*job.age) : Json()},
-         {"worker", job.worker.name},
-         {"queue_worker", job.own_worker.empty() ? Json() : Json(job.own_worker)},
-         {"heartbeat_age_seconds", job.heartbeat_age ? Json(*job.heartbeat_age) : Json()}});
+    all.push_back({{"id", job.id},
+                   {"type", or_null(job.type)},
+                   {"state", job.state},
+                   {"age_seconds", job.may_be_older ? Json() : or_null(job.age)},
+                   {"worker", job.worker.name},
+                   {"queue_worker", or_null(job.own_worker)},
+                   {"heartbeat_age_seconds", or_null(job.heartbeat_age)}});
   }
   return all;
 }
 
-void add_report(nlohmann::ordered_json& json, const Report& report) {
+void add_report(Json& json, const Report& report) {
   const oncall::Overview& overview = report.overview;
-  using Json = nlohmann::ordered_json;
-  const auto seconds = [](oncall::Seconds age) { return age ? Json(*age) : Json(); };
   json["jobs"] = Json::array();
   for (const auto& [kind, counts] : overview.kinds) {
     Json one = {
         {"kind", kind},
         {"supervised", counts.supervised},
         {"capped", counts.capped},
-        {"check_age_seconds", seconds(counts.oldest_check)},
+        {"check_age_seconds", or_null(counts.oldest_check)},
         {"untagged", counts.tagged > 0 ? counts.untagged : 0},
-        {"oldest_age_seconds", seconds(counts.oldest_age())},
+        {"oldest_age_seconds", or_null(counts.oldest_age())},
         {"oldest", jobs_json(counts.oldest)},
         {"waiting", counts.waiting ? Json(counts.waiting->jobs) : Json()},
         {"oldest_wait_seconds", counts.waiting ? Json(counts.waiting->oldest_wait) : Json()}};
@@ -126,8 +121,8 @@ void add_report(nlohmann::ordered_json& json, const Report& report) {
                                  {"reason", problem.text},
                                  {"check", problem.check},
                                  {"subject", problem.subject},
-                                 {"check_age_seconds", seconds(problem.check_age)},
-                                 {"silent_seconds", seconds(problem.silent_for)}});
+                                 {"check_age_seconds", or_null(problem.check_age)},
+                                 {"silent_seconds", or_null(problem.silent_for)}});
   }
   json["attention_capped"] = overview.is_partial;
 }

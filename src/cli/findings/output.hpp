@@ -1,7 +1,7 @@
 // A report as terminal text and as JSON.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
+#include <nlohmann/json.hpp>
 
 #include "cli/findings/finding.hpp"
 
@@ -14,9 +14,13 @@ void print_attention(const Report& report, const std::string& dsn);
 // The oldest jobs of each kind, and how to stop one that may be stuck.
 void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn);
 
-nlohmann::ordered_json jobs_json(const std::vector<oncall::Job>& jobs);
+using Json = nlohmann::ordered_json;
+inline Json or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
+inline Json or_null(std::optional<std::int64_t> number) { return number ? Json(*number) : Json(); }
+
+Json jobs_json(const std::vector<oncall::Job>& jobs);
 
 // Adds the keys "jobs", "attention" and "attention_capped".
-void add_report(nlohmann::ordered_json& json, const Report& report);
+void add_report(Json& json, const Report& report);
 
 }  // namespace ql3::cli::findings

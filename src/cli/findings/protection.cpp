@@ -18,24 +18,19 @@ bool can_witness(const Wrapper& witness, const Wrapper& lost) {
 
 Finding missing_witness(const Wrapper& wrapper, bool shares_role) {
   const char* const route = wrapper.is_pooled ? " through a pooler" : "";
-  return {Severity::warn,
-          "no_witness",
-          {},
-          {},
-          fmt::format("a lost container is not recovered until another wrapper{} connects{} as "
-                      "\"{}\", and none of the others does",
-                      wrapper.presume_after ? " with --presume-dead" : "", route, wrapper.role),
-          shares_role ? "start a second worker in the same way"
-                      : "give at least two workers, and their successors, the same login"};
+  return warning(
+      "no_witness",
+      fmt::format("a lost container is not recovered until another wrapper{} connects{} as "
+                  "\"{}\", and none of the others does",
+                  wrapper.presume_after ? " with --presume-dead" : "", route, wrapper.role),
+      shares_role ? "start a second worker in the same way"
+                  : "give at least two workers, and their successors, the same login");
 }
 
 }  // namespace
 
 std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   if (!wrapper.presume_after) return std::nullopt;
-  const auto warning = [&](const char* check, std::string text, const char* fix) {
-    return Finding{Severity::warn, check, {}, wrapper.host, std::move(text), fix};
-  };
   const std::string harm = fmt::format("its jobs start twice after {} without a statement",
                                        oncall::duration_text(*wrapper.presume_after));
   if (wrapper.is_outlived) {
@@ -65,12 +60,8 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
 
 Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all) {
   if (!wrapper.presume_after && !wrapper.lease) {
-    return {Severity::warn,
-            "container_unprotected",
-            {},
-            {},
-            "protected, but a lost container is not recovered",
-            "use --presume-dead 60s"};
+    return warning("container_unprotected", "protected, but a lost container is not recovered",
+                   "use --presume-dead 60s");
   }
   bool has_witness = false;
   bool has_live_peer = false;

@@ -48,17 +48,19 @@ void read_supervisors(Connection& connection, std::map<std::string, Supervision>
   }
 }
 
-// Watchers of version 1.1.0 publish only their presence.
 constexpr const char* watcher_facts_query = R"(
 WITH present AS (SELECT * FROM @home@.ql3_watch_presence WHERE kind = @kind@),
-reports AS (@reports@)
+reports AS (SELECT * FROM @reports@ WHERE kind = @kind@ AND NOT stopped)
 SELECT 'seen', floor(date_part('epoch', now() - max(seen_at)))::text, NULL, NULL FROM reports
 UNION ALL
-SELECT 'notify', results #>> '{}', NULL, NULL FROM (@faults@) AS faults
+SELECT 'notify', results #>> '{}', NULL, NULL FROM @reports@
+ WHERE kind = 'ql3 notify' AND expires_at > now()
 UNION ALL
 SELECT 'custom', NULL, NULL, NULL FROM reports WHERE jsonb_typeof(results) = 'object'
 UNION ALL
-SELECT results #>> '{}', NULL, NULL, NULL FROM (@probes@) AS probes
+SELECT results #>> '{}', NULL, NULL, NULL FROM @reports@
+ WHERE kind = @kind@ || ' probe' AND seen_at > now() - interval '20 s'
+   AND (watcher, seen_at) IN (SELECT watcher, seen_at FROM reports)
 UNION ALL
 SELECT 'host', substr(name, 6), NULL, NULL FROM @home@.ql3_watch_sightings
  WHERE kind = @kind@ AND starts_with(name, 'host:')
@@ -72,26 +74,9 @@ SELECT 'worker', result ->> 0, result ->> 1, result ->> 2
  WHERE seen_at > now() - interval '20 s')";
 
 Supervision read_watchers(Connection& connection, const watch::SourceName& source) {
-  const std::string kind = fmt::format("'{}'", source.kind);
-  const std::string reports =
-      source.is_shared()
-          ? fmt::format("SELECT * FROM {}.ql3_watch_reports WHERE kind = {} AND NOT stopped",
-                        source.schema, kind)
-          : "SELECT seen_at, NULL::jsonb AS results FROM present";
-  const auto results_where = [&](const std::string& condition) {
-    if (!source.is_shared()) return std::string("SELECT NULL::jsonb AS results WHERE false");
-    return fmt::format("SELECT results FROM {}.ql3_watch_reports WHERE {}", source.schema,
-                       condition);
-  };
-  const watch::ScriptValues values = {
-      {"home", source.schema},
-      {"kind", kind},
-      {"reports", reports},
-      {"faults", results_where("kind = 'ql3 notify' AND expires_at > now()")},
-      {"probes", results_where(fmt::format(
-                     "kind = '{} probe' AND seen_at > now() - interval '20 s'"
-                     " AND (watcher, seen_at) IN (SELECT watcher, seen_at FROM reports)",
-                     source.kind))}};
+  const watch::ScriptValues values = {{"home", source.schema},
+                                      {"kind", fmt::format("'{}'", source.kind)},
+                                      {"reports", reports_of(source)}};
   const std::string script =
       watch::set_local_role(source.owner) + watch::fill_script(watcher_facts_query, values);
   Supervision supervision;
@@ -119,6 +104,13 @@ void add_foreign_registries(Connection& connection, std::vector<std::string>& ob
 }
 
 }  // namespace
+
+std::string reports_of(const watch::SourceName& source) {
+  if (source.is_shared()) return source.schema + ".ql3_watch_reports";
+  return "(SELECT kind, '' AS watcher, seen_at, seen_at AS checked_at, seen_at AS expires_at,"
+         " false AS stopped, NULL::jsonb AS results FROM " +
+         source.schema + ".ql3_watch_presence) AS presence";
+}
 
 Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker) {
   if (supervision.has_custom_probe) return Sight::maybe;

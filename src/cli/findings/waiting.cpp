@@ -14,22 +14,16 @@ using oncall::duration_text;
 Finding stall_of(const std::string& kind, const inspect::Waiting& waiting,
                  const inspect::WaitingGroup& group) {
   const std::string limit = duration_text(waiting.limit);
-  Finding stall{Severity::fail,
-                "waiting",
-                kind,
-                group.name,
-                fmt::format("{}, and none was taken in the last {}", waiting_text(group), limit),
-                "start a worker, or check whether the running ones are stuck"};
-  stall.count = group.jobs;
   if (waiting.doubt == inspect::StallDoubt::deleted_jobs) {
-    stall.severity = Severity::warn;
-    stall.check = "waiting_unconfirmed";
-    stall.text =
+    return warning(
+        "waiting_unconfirmed",
         fmt::format("{}. Jobs were taken in the last {}, but ql3 cannot tell from which queue",
-                    waiting_text(group), limit);
-    stall.fix = "check that a worker serves this one";
-    return stall;
+                    waiting_text(group), limit),
+        "check that a worker serves this one");
   }
+  Finding stall = failure(
+      "waiting", fmt::format("{}, and none was taken in the last {}", waiting_text(group), limit),
+      "start a worker, or check whether the running ones are stuck");
   stall.title = fmt::format("No worker takes the jobs of kind {}{}", kind,
                             group.name.empty() ? "" : fmt::format(" in queue \"{}\"", group.name));
   if (waiting.hides_pauses) {
@@ -52,13 +46,11 @@ Finding stranded_of(const presets::Queue& queue, const inspect::Waiting& waiting
               : "check that a worker is running and that it fetches what --requeue sets; if the "
                 "queue is only long, add --waiting and --due";
   }
-  Finding stranded{Severity::fail,
-                   "stranded",
-                   queue.settings.kind,
-                   {},
-                   fmt::format("job {} was requeued {} and has not started again", lost.name,
-                               oncall::ago(lost.oldest_wait)),
-                   fix};
+  Finding stranded = failure("stranded",
+                             fmt::format("job {} was requeued {} and has not started again",
+                                         lost.name, oncall::ago(lost.oldest_wait)),
+                             fix)
+                         .of(queue.settings.kind);
   stranded.count = lost.jobs;
   return stranded;
 }
@@ -73,6 +65,13 @@ bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, dou
          std::ranges::any_of(fleet.takers, is_older_taker);
 }
 
+Finding second_run_of(const std::string& id, const std::string& fix) {
+  const std::string risk = "its earlier worker may still be running it";
+  return failure("runs_twice",
+                 fmt::format("the queue's own timeout has started job {} again, and {}", id, risk),
+                 fix);
+}
+
 }  // namespace
 
 std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect::Waiting& waiting) {
@@ -80,17 +79,14 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
   std::vector<Finding> found;
   found.reserve(waiting.stalled.size() + 2);
   for (const inspect::WaitingGroup& group : waiting.stalled) {
-    found.push_back(stall_of(kind, waiting, group));
+    found.emplace_back(stall_of(kind, waiting, group).of(kind, group.name)).count = group.jobs;
   }
   if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
   if (!waiting.is_defined && waiting.limit > 0) {
     found.push_back(
-        {Severity::warn,
-         "waiting_unchecked",
-         kind,
-         {},
-         "waiting jobs are not checked",
-         "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN"});
+        warning("waiting_unchecked", "waiting jobs are not checked",
+                "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN")
+            .of(kind));
   } else if (waiting.is_defined && waiting.stalled.empty()) {
     found.push_back({Severity::ok, "waiting", kind, {}, waiting_text(waiting.all)});
   }
@@ -108,32 +104,31 @@ std::vector<Finding> examine_timeouts(inspect::QueueReader& reader, const preset
       " WHERE restarted_at IS NOT NULL OR started_at + timeout * 0.8 < now()"
       " ORDER BY started_at + timeout, id LIMIT 1000",
       inspect::seconds_since("restarted_at"), timeouts);
-  const std::string fix = inspect::QueueReader::section(queue, "timeout_fix");
-  std::map<std::string, Finding> found;
+  std::string fix = inspect::QueueReader::section(queue, "timeout_fix");
+  fix.resize(std::min(fix.size(), fix.find('\n')));
+  std::vector<Finding> found;
   for (const nlohmann::json& row : reader.rows(queue, query)) {
     const nlohmann::json& restarted = row.at("restarted");
     const oncall::Seconds left = inspect::number_of(row, "time_left");
     const bool is_twice =
         restarted.is_number() && has_older_worker(fleet, sessions, restarted.get<double>());
     if (!is_twice && (restarted.is_number() || !left)) continue;
-    Finding first{is_twice ? Severity::fail : Severity::warn,
-                  is_twice ? "runs_twice" : "timeout_near",
-                  queue.settings.kind,
-                  {},
-                  is_twice ? "the queue's own timeout has started job {} again, and its earlier "
-                             "worker may still be running it"
-                           : "the queue's own timeout will start job {} again in {}, even if it "
-                             "is still running",
-                  fix.substr(0, fix.find('\n'))};
-    first.id = inspect::text_of(row, "id");
-    first.text = fmt::format(fmt::runtime(first.text), first.id, duration_text(left.value_or(0)));
-    const auto [entry, is_new] = found.try_emplace(first.check, first);
-    if (!is_new) entry->second.subject = oncall::counted(++entry->second.count, "job");
+    const std::string id = inspect::text_of(row, "id");
+    const Finding finding = is_twice
+                                ? second_run_of(id, fix)
+                                : warning("timeout_near",
+                                          fmt::format("the queue's own timeout will start job {} "
+                                                      "again in {}, even if it is still running",
+                                                      id, duration_text(left.value_or(0))),
+                                          fix);
+    const auto first = std::ranges::find(found, finding.check, &Finding::check);
+    if (first == found.end()) {
+      found.emplace_back(finding.of(queue.settings.kind)).id = id;
+    } else {
+      first->subject = oncall::counted(++first->count, "job");
+    }
   }
-  std::vector<Finding> list;
-  list.reserve(found.size());
-  for (auto& entry : found) list.push_back(std::move(entry.second));
-  return list;
+  return found;
 }
 
 std::string waiting_text(const inspect::WaitingGroup& group) {

@@ -58,24 +58,21 @@ class WorkerExamination {
 
   std::vector<Finding> run() {
     for (const auto& [tag, entry] : wrappers_) {
-      const std::optional<Finding> lockout = lockout_of(*entry.second);
-      if (lockout) findings_.emplace_back(*lockout).kind = entry.first->kind;
-      if (!entry.second->is_live) {
-        if (!lockout) report_silent(*entry.first, *entry.second);
+      const auto [queue, wrapper] = entry;
+      const std::optional<Finding> lockout = lockout_of(*wrapper);
+      if (lockout) findings_.push_back(lockout->of(queue->kind, wrapper->host));
+      if (!wrapper->is_live) {
+        if (!lockout) report_silent(*queue, *wrapper);
         continue;
       }
-      Finding finding = examine(*entry.second);
-      finding.kind = entry.first->kind;
-      finding.subject = entry.second->host;
-      if (wrappers_of_host_[finding.subject] > 1) {
-        finding.subject += fmt::format(":{}", entry.second->pid);
-      }
-      findings_.push_back(finding);
-      if (entry.second->forking_fix.empty()) continue;
+      std::string name = wrapper->host;
+      if (wrappers_of_host_[name] > 1) name += fmt::format(":{}", wrapper->pid);
+      findings_.push_back(examine(*wrapper).of(queue->kind, name));
+      if (wrapper->forking_fix.empty()) continue;
       findings_.push_back(
-          {Severity::warn, "worker_forks", finding.kind, finding.subject,
+          {Severity::warn, "worker_forks", queue->kind, name,
            "runs child processes, and the job of a child that dies may still be shown as alive",
-           entry.second->forking_fix});
+           wrapper->forking_fix});
     }
     for (const UntaggedWorker& worker : untagged_) report_untagged(worker);
     for (const SupervisedFleet& queue : queues_) {
@@ -151,12 +148,9 @@ class WorkerExamination {
   }
 
   static Finding other_role(const Wrapper& wrapper, const std::string& role) {
-    return {Severity::fail,
-            "other_role",
-            {},
-            {},
-            fmt::format(R"(connects as "{}", but its wrapper as "{}")", role, wrapper.role),
-            same_login_fix};
+    return failure("other_role",
+                   fmt::format(R"(connects as "{}", but its wrapper as "{}")", role, wrapper.role),
+                   same_login_fix);
   }
 
   static Finding overridden_tag(UntaggedWorker& worker) {
@@ -165,44 +159,33 @@ class WorkerExamination {
     const bool is_seen = sight_of(worker.queue->supervision, label_of(taker)) == Sight::seen;
     const std::string session =
         taker.name.empty() ? "an unnamed connection" : fmt::format("connection \"{}\"", taker.name);
-    return {is_seen ? Severity::warn : Severity::fail,
-            "tag_overridden",
-            {},
-            {},
-            fmt::format("{}{} took jobs without the tag of ql3 run",
-                        is_seen ? "protected only while its host is up, because " : "", session),
-            taker.name.starts_with("pgboss") ? "pass --tag-url DATABASE_URL to ql3 run"
-                                             : wrapper::tag_remedy(taker.name, "")};
+    const std::string text = session + " took jobs without the tag of ql3 run";
+    const std::string fix = taker.name.starts_with("pgboss")
+                                ? "pass --tag-url DATABASE_URL to ql3 run"
+                                : wrapper::tag_remedy(taker.name, "");
+    if (!is_seen) return failure("tag_overridden", text, fix);
+    return warning("tag_overridden", "protected only while its host is up, because " + text, fix);
   }
 
   Finding examine(const Wrapper& wrapper) {
     if (const auto took = latest_takers_.find(wrapper.tag); took != latest_takers_.end()) {
       const Taker& taker = *took->second;
       if (taker.role.empty()) {
-        return {Severity::fail,
-                "other_role",
-                {},
-                {},
-                "its wrapper's role cannot update the job table, or a second role has its tag",
-                same_login_fix};
+        return failure(
+            "other_role",
+            "its wrapper's role cannot update the job table, or a second role has its tag",
+            same_login_fix);
       }
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
       if (taker.has_incarnation) return protection_of(wrapper, all_wrappers_);
-      return {Severity::fail,
-              "pooler_hides_tag",
-              {},
-              {},
-              "its tag comes through a pooler, which may leave it to another client",
-              pooler_fix};
+      return failure("pooler_hides_tag",
+                     "its tag comes through a pooler, which may leave it to another client",
+                     pooler_fix);
     }
     if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
       if (wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
-      return {Severity::warn,
-              "tag_unseen",
-              {},
-              {},
-              "no job has named it yet",
-              "put QL3_WORKER in the worker's name"};
+      return warning("tag_unseen", "no job has named it yet",
+                     "put QL3_WORKER in the worker's name");
     }
     const Session* own = nullptr;
     const Session* foreign = nullptr;
@@ -212,32 +195,20 @@ class WorkerExamination {
     }
     if (own == nullptr && foreign != nullptr) {
       if (foreign->other_database.empty()) return other_role(wrapper, foreign->role);
-      return {Severity::fail,
-              "other_database",
-              {},
-              {},
-              fmt::format("connects to database \"{}\", but its wrapper to this one",
-                          foreign->other_database),
-              same_login_fix};
+      return failure("other_database",
+                     fmt::format("connects to database \"{}\", but its wrapper to this one",
+                                 foreign->other_database),
+                     same_login_fix);
     }
     if (UntaggedWorker* const worker = find_renamed_worker(wrapper, own != nullptr)) {
       return overridden_tag(*worker);
     }
     if (own != nullptr && wrapper.is_pooled && own->name == wrapper.tag) {
-      return {Severity::warn,
-              "pooler_hides_tag",
-              {},
-              {},
-              "is unprotected if it connects through its wrapper's pooler",
-              pooler_fix};
+      return warning("pooler_hides_tag",
+                     "is unprotected if it connects through its wrapper's pooler", pooler_fix);
     }
     if (own != nullptr || wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
-    return {Severity::warn,
-            "tag_unseen",
-            {},
-            {},
-            "no connection has had its tag yet",
-            wrapper::tag_remedy("", "")};
+    return warning("tag_unseen", "no connection has had its tag yet", wrapper::tag_remedy("", ""));
   }
 
   void report_silent(const SupervisedFleet& queue, const Wrapper& wrapper) {
@@ -271,18 +242,16 @@ class WorkerExamination {
     oncall::WorkerLabel label = label_of(taker);
     const Sight sight = sight_of(worker.queue->supervision, label);
     if (label.name.empty()) label.name = taker.address.empty() ? "local socket" : taker.address;
-    if (worker.is_explained) {
-      reported_.insert(label.name);
-    } else if (sight != Sight::unseen) {
+    if (worker.is_explained || sight == Sight::unseen) reported_.insert(label.name);
+    if (worker.is_explained) return;
+    if (sight != Sight::unseen) {
       if (worker.session != nullptr) report_named(*worker.queue, label, sight);
     } else if (worker.queue->fleet.reads_names) {
-      reported_.insert(label.name);
       findings_.push_back(
           {Severity::fail, "no_wrapper", worker.queue->kind, label.name,
            fmt::format("took jobs {} under a name without a tag", whole_seconds_ago(taker.age)),
            name_fix});
     } else {
-      reported_.insert(label.name);
       const std::string name = taker.name.empty() || taker.name == label.name
                                    ? ""
                                    : fmt::format(", connection \"{}\"", taker.name);

@@ -34,10 +34,6 @@ void add_inspection_file(const std::string& preset, presets::Template& parts) {
   parts.add(presets::read_preset_file(file));
 }
 
-std::string qualified_table(const std::string& schema, const std::string& name) {
-  return presets::sql_identifier(schema) + "." + presets::sql_identifier(name);
-}
-
 }  // namespace
 
 QueueReader::QueueReader(ConnectionOptions options)
@@ -101,7 +97,8 @@ std::string QueueReader::section(const presets::Queue& queue, const std::string&
 void QueueReader::add_optional_tables(const presets::Queue& queue, const std::string& query,
                                       watch::ScriptValues& values) {
   const auto table_or_none = [&](const std::string& schema, const std::string& name) {
-    return owns_table(queue, schema, name) ? qualified_table(schema, name) : "(SELECT WHERE false)";
+    if (!owns_table(queue, schema, name)) return std::string("(SELECT WHERE false)");
+    return presets::sql_identifier(schema) + "." + presets::sql_identifier(name);
   };
   constexpr std::string_view mark = "@optional:";
   for (auto at = query.find(mark); at != std::string::npos; at = query.find(mark, at + 1)) {

@@ -25,11 +25,8 @@ Causes Attention::read() {
   try {
     report = examiner_.examine(&control_);
   } catch (const StoreError& error) {
-    report.findings = {{findings::Severity::fail,
-                        "unreachable",
-                        {},
-                        {},
-                        fmt::format("the database cannot be read ({})", error.what())}};
+    report.findings = {findings::failure(
+        "unreachable", fmt::format("the database cannot be read ({})", error.what()))};
   }
   if (!report.database.empty()) name_ = report.database;
   Causes causes;

@@ -67,12 +67,11 @@ void Notifier::observe() {
       std::chrono::ceil<std::chrono::seconds>(3 * options_.period + message_period);
   for (Attention& database : databases_) database.start(fault_, fault_life);
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-  Causes current;
+  confirmed_.clear();
   for (Attention& database : databases_) {
     database.finish(deadline);
-    current.insert(database.confirmed().begin(), database.confirmed().end());
+    confirmed_.insert(database.confirmed().begin(), database.confirmed().end());
   }
-  confirmed_ = std::move(current);
   for (const auto& [key, cause] : confirmed_) {
     if (!announced_.contains(key) && unsent_.size() < unsent_causes_max) unsent_[key] = cause;
   }

@@ -7,31 +7,21 @@
 
 namespace ql3::cli::oncall {
 
-namespace {
-
-// Two lost hosts can interrupt a healthy job twice. A custom source does not tell whether a job has
-// finished or awaits a retry, so a loop also counts as over after an hour without a death.
-constexpr const char* crash_loop_condition =
-    "(deaths >= 3 OR shutdowns > 20) AND last_death > pg_catalog.statement_timestamp() - interval "
-    "'1 hour'";
-
-}  // namespace
-
 bool can_read_history(Connection& connection) {
   return fetch(connection, "SELECT pg_catalog.has_table_privilege('ql3.history', 'SELECT')")
       .at(0)
       .flag(0);
 }
 
-std::string recent_deaths_query(const std::string& history) {
-  return presets::fill_script(recent_deaths_template, {{"history", history}});
-}
-
+// Two lost hosts can interrupt a healthy job twice. A custom source does not tell whether a job has
+// finished or awaits a retry, so a loop also counts as over after an hour without a death.
 std::string crash_loops_query(const std::string& history) {
   return fmt::format(
-      "SELECT kind, id, deaths, {}, shutdowns FROM ({}) AS jobs WHERE {}"
+      "SELECT kind, id, deaths, {}, shutdowns FROM ({}) AS jobs WHERE (deaths >= 3 OR shutdowns > "
+      "20)"
+      " AND last_death > pg_catalog.statement_timestamp() - interval '1 hour'"
       " ORDER BY deaths DESC, last_death DESC, id",
-      age_of("last_death"), recent_deaths_query(history), crash_loop_condition);
+      age_of("last_death"), presets::fill_script(recent_deaths_template, {{"history", history}}));
 }
 
 std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts) {
@@ -43,18 +33,22 @@ std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFac
   std::optional<CrashLoop> worst;
   for (const Row& row : rows) {
     if (unfinished && !unfinished->contains(row[1])) continue;
-    if (!worst) worst = CrashLoop{row[0], row[1], row.number(2), row.age(3), 0, row.number(4)};
+    if (!worst) worst = CrashLoop{row[1], row.number(2), row.age(3), 0, row.number(4)};
     ++worst->jobs;
   }
   return worst;
 }
 
+std::vector<Row> read_crash_loops(Connection& connection) {
+  if (!can_read_history(connection)) return {};
+  return fetch(connection, crash_loops_query("ql3.history"));
+}
+
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
                                          const std::string& id) {
-  if (!can_read_history(connection)) return std::nullopt;
-  const std::string statement = "SELECT * FROM (" + crash_loops_query("ql3.history") +
-                                ") AS loops WHERE kind = $1::text AND id = $2::text";
-  return worst_crash_loop(fetch(connection, statement, {kind, id}), queue_facts());
+  std::vector<Row> rows = read_crash_loops(connection);
+  std::erase_if(rows, [&](const Row& row) { return row[0] != kind || row[1] != id; });
+  return worst_crash_loop(rows, queue_facts());
 }
 
 std::string deaths_text(const CrashLoop& loop) {

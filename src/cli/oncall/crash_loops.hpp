@@ -25,12 +25,9 @@ inline constexpr const char* recent_deaths_template = R"sql(
                    GROUP BY kind, id, run_id, lost_at) AS attempts) AS ends
    GROUP BY kind, id)sql";
 
-std::string recent_deaths_query(const std::string& history = "ql3.history");
-
 class QueueFacts;
 
 struct CrashLoop {
-  std::string kind;
   std::string id;
   std::int64_t deaths = 0;
   Seconds since_last;
@@ -44,7 +41,8 @@ bool can_read_history(Connection& connection);
 std::string crash_loops_query(const std::string& history);
 // The job with the most deaths among those of that query's rows that have not ended.
 std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts);
-// Nothing for a role that cannot read the history.
+// Both return nothing for a role that cannot read the history.
+std::vector<Row> read_crash_loops(Connection& connection);
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
                                          const std::string& id);
 

@@ -6,7 +6,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/inspect/reader.hpp"
 #include "cli/job_type.hpp"
+#include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
 #include "core/job_columns.hpp"
 #include "core/limits.hpp"
@@ -14,8 +16,6 @@
 namespace ql3::cli::oncall {
 
 namespace {
-
-constexpr const char* id_white_space = " \t\r\n";
 
 // Version 1.1.0 of the extension lacks the function.
 bool can_read_details(Connection& connection) {
@@ -45,20 +45,17 @@ void add_batch_details(Connection& connection, std::span<Job> jobs) {
 const char* white_space_name(char c) {
   if (c == '\r') return "a carriage return";
   if (c == '\n') return "a line break";
-  return c == '\t' ? "a tab" : "a space";
+  if (c == '\t') return "a tab";
+  return c == ' ' ? "a space" : "an invisible character";
 }
 
 }  // namespace
 
 void set_details(Job& job, const std::string& columns) {
   const auto row = nlohmann::json::parse(columns, nullptr, false);
-  const auto text = [&](const char* column) {
-    const auto found = row.find(column);
-    return found != row.end() && found->is_string() ? found->get<std::string>() : std::string();
-  };
   job.type = job_type_of(columns);
-  job.advice = text(advice_column);
-  job.wrapper_host = text(wrapper_host_column);
+  job.advice = inspect::text_of(row, advice_column);
+  job.wrapper_host = inspect::text_of(row, wrapper_host_column);
 }
 
 void add_details(Connection& connection, std::span<Job> jobs) {
@@ -95,17 +92,11 @@ std::string name_and_age(const Job& job) {
   return fmt::format("{} ({}{}{})", job.id, job.type, job.type.empty() ? "" : ", ", age_text(job));
 }
 
-std::string trimmed(const std::string& text) {
-  const std::size_t first = text.find_first_not_of(id_white_space);
-  if (first == std::string::npos) return {};
-  return text.substr(first, text.find_last_not_of(id_white_space) - first + 1);
-}
-
 std::string id_hint(const std::string& id) {
-  const std::string bare = trimmed(id);
+  const std::string bare(input::trimmed(id));
   if (bare.empty()) return {};
   if (bare != id) {
-    const bool leads = id.front() != bare.front();
+    const bool leads = !id.starts_with(bare);
     return fmt::format(R"(The id {} with {}; did you mean "{}"?)", leads ? "begins" : "ends",
                        white_space_name(leads ? id.front() : id.back()), bare);
   }

@@ -22,8 +22,6 @@ std::string own_record_text(const Job& job);
 // "42 (send_invoice, 9 h 2 min)".
 std::string name_and_age(const Job& job);
 
-// The text without the white space around it.
-std::string trimmed(const std::string& text);
 // A sentence about a stray character that may be why no job has this id; otherwise empty.
 std::string id_hint(const std::string& id);
 

@@ -28,13 +28,13 @@ WorkerLabel label_worker(const std::string& identity);
 struct Job {
   std::string kind;
   std::string id;
-  std::string state;
-  WorkerLabel worker;
-  std::string reason;
-  Seconds check_age;
-  Seconds age;
-  std::string run_id;
-  std::string attempt;
+  std::string state = {};
+  WorkerLabel worker = {};
+  std::string reason = {};
+  Seconds check_age = {};
+  Seconds age = {};
+  std::string run_id = {};
+  std::string attempt = {};
   std::int64_t version = 0;
   bool needs_force = true;
   std::string lost_at = {};  // in ISO 8601

@@ -12,16 +12,16 @@ namespace ql3::cli::oncall {
 
 namespace {
 
-void read_job_groups(Connection& connection, Overview& overview) {
+void read_job_groups(Connection& connection, const Parameter& only_kind, Overview& overview) {
   enum Column : std::uint8_t { state, kind = 7, supervised, paused, unreadable, capped };
   const std::string statement = fmt::format(
       "SELECT state, worker, reason, pg_catalog.sum(jobs), pg_catalog.min(example_id), {},"
       " EXTRACT(epoch FROM pg_catalog.statement_timestamp())::bigint,"
-      " kind, supervised, paused, unreadable, capped FROM ql3.ql3_job_groups()"
+      " kind, supervised, paused, unreadable, capped FROM ql3.ql3_job_groups($1::text)"
       " GROUP BY kind, state, worker, reason, supervised, paused, unreadable, capped"
       " ORDER BY kind, 5",
       age_of("pg_catalog.min(checked_at)"));
-  for (const Row& row : fetch(connection, statement)) {
+  for (const Row& row : fetch(connection, statement, {only_kind})) {
     KindCounts& counts = overview.kinds[row[kind]];
     if (row.has(state)) {
       counts.add_group(row);
@@ -44,11 +44,12 @@ void add_unmirrored_jobs(Connection& connection, Overview& overview) {
     counts.jobs[current ? "alive" : "unchecked"] += row.number(1);
     counts.unmirrored = row.number(1);
     if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
-    counts.hides_ages = hides_ages(row);
+    counts.hides_ages = counts.unmirrored > 0 && !row.flag(5);
     if (counts.hides_ages) {
       overview.notes.push_back(row[0] + ": upgrade ql3 watch to see the ages of healthy jobs");
     }
-    if (leaves_jobs_out(row)) {
+    counts.leaves_jobs_out = row.has(3) && row.number(3) > 0;
+    if (counts.leaves_jobs_out) {
       counts.jobs["unchecked"] += row.number(3);
       overview.is_partial = true;
       overview.notes.push_back(
@@ -65,7 +66,10 @@ void add_oldest_jobs(Connection& connection, Overview& overview, std::size_t lim
         std::ranges::all_of(counts.jobs, [](const auto& each) { return each.second == 0; });
     if (counts.unreadable || is_idle) continue;
     try {
-      counts.oldest = read_oldest_jobs(connection, kind, limit);
+      counts.oldest = read_jobs(connection, {.kind = kind, .limit = limit});
+      add_oldest_unmirrored(connection, kind, counts.oldest);
+      std::ranges::stable_sort(counts.oldest, std::ranges::greater(), &Job::age);
+      if (counts.oldest.size() > limit) counts.oldest.resize(limit);
     } catch (const StoreError& error) {
       if (error.code() != StoreCode::not_possible) throw;
       counts.unreadable = error.server().message;
@@ -103,9 +107,10 @@ std::string KindCounts::count_text(const std::string& state) const {
   return unreadable ? "?" : fmt::format("{}{}", jobs.at(state), capped ? "+" : "");
 }
 
-Overview read_overview(Connection& connection, std::size_t oldest_jobs) {
+Overview read_overview(Connection& connection, std::size_t oldest_jobs,
+                       const Parameter& only_kind) {
   Overview overview;
-  read_job_groups(connection, overview);
+  read_job_groups(connection, only_kind, overview);
   add_unmirrored_jobs(connection, overview);
   add_oldest_jobs(connection, overview, oldest_jobs);
   for (const auto& [kind, counts] : overview.kinds) {

@@ -31,6 +31,7 @@ struct KindCounts {
   std::optional<std::string> unreadable;  // the error
   bool capped = false;
   bool hides_ages = false;       // an old watcher reports none for healthy jobs
+  bool leaves_jobs_out = false;  // the watcher has more unhealthy jobs than it mirrors
   bool awaits_probe = false;     // no watcher has published a result of its custom probe
   std::vector<Job> oldest = {};  // oldest first
   std::optional<inspect::WaitingGroup> waiting = {};  // nothing if it is not known
@@ -53,6 +54,7 @@ struct Overview {
 };
 
 // With the `oldest_jobs` of each kind.
-Overview read_overview(Connection& connection, std::size_t oldest_jobs);
+Overview read_overview(Connection& connection, std::size_t oldest_jobs,
+                       const Parameter& only_kind = {});
 
 }  // namespace ql3::cli::oncall

@@ -1,18 +1,40 @@
 #include "cli/oncall/queue_facts.hpp"
 
+#include <algorithm>
 #include <memory>
 
-#include "cli/inspect/job_facts.hpp"
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::oncall {
 
 namespace {
+
+using inspect::number_of;
+using inspect::QueueReader;
+using inspect::text_of;
 
 constexpr Clock::Length queue_outage_pause = std::chrono::seconds(10);
 
 std::unique_ptr<QueueFacts>& commands_queue_facts() {
   static std::unique_ptr<QueueFacts> facts;
   return facts;
+}
+
+watch::ScriptValues id_values(std::span<const std::string> ids) {
+  return {{"ids", presets::sql_literal(array_parameter(ids))}};
+}
+
+// A pattern for the job's key in the deaths and fences. pg-boss's key is the ID and the queue.
+watch::ScriptValues key_values(const presets::Queue& queue, const std::string& id) {
+  std::string pattern;
+  for (const char each : id) {
+    if (each == '%' || each == '_' || each == '\\') pattern += '\\';
+    pattern += each;
+  }
+  return {{"job", presets::sql_literal(queue.preset.name == "pg-boss" ? pattern + "/%" : pattern)}};
 }
 
 }  // namespace
@@ -55,12 +77,21 @@ void QueueFacts::add_to(std::span<Job> jobs) {
     if (!job.worker.tagged) ids.push_back(job.id);
   }
   if (ids.empty()) return;
-  std::map<std::string, inspect::RunningFacts> facts;
+  std::map<std::string, nlohmann::json> facts;
   bool may_predate_record = true;
   const bool is_read = with_queue(jobs.front().kind, [&](const presets::Queue& queue) {
     const std::vector<std::string>& objects = queue.preset.objects;
     may_predate_record = std::ranges::count(objects, queue.preset.prefix() + "_attached_at") > 0;
-    facts = inspect::read_running_facts(reader_, queue, ids);
+    const std::string running = QueueReader::section(queue, "running");
+    if (running.empty()) return;
+    const std::string held = QueueReader::section(queue, "live_holder");
+    const std::string query = fmt::format(
+        "SELECT id, is_earlier, worker, {} AS age, {} AS heartbeat_age, {} AS is_held"
+        " FROM ({}) AS job (id, is_earlier, worker, started_at, heartbeat_at)",
+        inspect::seconds_since("started_at"), inspect::seconds_since("heartbeat_at"),
+        held.empty() ? "false" : held, running);
+    for (const auto& row : reader_.rows(queue, query, id_values(ids)))
+      facts[text_of(row, "id")] = row;
   });
   for (Job& job : jobs) {
     const auto found = facts.find(job.id);
@@ -69,14 +100,15 @@ void QueueFacts::add_to(std::span<Job> jobs) {
           !is_read && may_predate_record && !job.worker.tagged && job.worker.host.empty();
       continue;
     }
-    const inspect::RunningFacts& own = found->second;
-    job.has_live_holder = own.has_live_holder;
-    job.needs_force |= own.has_live_holder;
-    job.own_worker = own.worker;
-    job.heartbeat_age = own.heartbeat_age;
-    if (!own.predates_record) continue;
-    job.may_be_older = !own.age;
-    job.age = std::max(job.age, own.age);
+    const nlohmann::json& own = found->second;
+    job.has_live_holder = own.at("is_held") == true;
+    job.needs_force |= job.has_live_holder;
+    job.own_worker = text_of(own, "worker");
+    job.heartbeat_age = number_of(own, "heartbeat_age");
+    // The source's start time is too late for a job that ran before ql3 could record it.
+    if (own.at("is_earlier") != true) continue;
+    job.may_be_older = own.at("age").is_null();
+    job.age = std::max(job.age, number_of(own, "age"));
   }
 }
 
@@ -84,24 +116,41 @@ std::optional<std::set<std::string>> QueueFacts::unfinished(const std::string& k
                                                             std::span<const std::string> ids) {
   std::optional<std::set<std::string>> found;
   with_queue(kind, [&](const presets::Queue& queue) {
-    found = inspect::read_unfinished(reader_, queue, ids);
+    const std::string jobs = QueueReader::section(queue, "unfinished");
+    if (jobs.empty()) return;
+    const nlohmann::json rows =
+        reader_.rows(queue, fmt::format("SELECT id FROM ({}) AS job (id)", jobs), id_values(ids));
+    std::set<std::string>& left = found.emplace();
+    for (const nlohmann::json& row : rows) left.insert(text_of(row, "id"));
   });
   return found;
 }
 
 bool QueueFacts::was_failed(const std::string& kind, const std::string& id) {
+  const char* const query = "SELECT FROM @home@.@prefix@_deaths WHERE job_id LIKE @job@ AND failed";
   bool failed = false;
   with_queue(kind, [&](const presets::Queue& queue) {
-    failed = inspect::read_failed(reader_, queue, id);
+    failed = reader_.has_table(queue, "deaths") &&
+             !reader_.rows(queue, query, key_values(queue, id)).empty();
   });
   return failed;
 }
 
 std::vector<std::string> QueueFacts::fenced_workers(const std::string& kind,
                                                     const std::string& id) {
+  const char* const query = R"(
+      SELECT format('%s on %s', left(i.id, 20), i.host) AS worker
+        FROM @home@.@prefix@_fences AS f
+        JOIN @home@.@prefix@_incarnations AS i ON i.id = f.incarnation
+       WHERE f.job_key LIKE @job@
+         AND i.released_at IS NULL
+         AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days'))";
   std::vector<std::string> workers;
   with_queue(kind, [&](const presets::Queue& queue) {
-    workers = inspect::read_fenced_workers(reader_, queue, id);
+    if (!reader_.has_table(queue, "fences")) return;
+    for (const nlohmann::json& row : reader_.rows(queue, query, key_values(queue, id))) {
+      workers.push_back(text_of(row, "worker"));
+    }
   });
   return workers;
 }

@@ -65,13 +65,7 @@ WorkerStop::WorkerStop(Connection& control, Job job) : control_(control), job_(s
   if (!rows.empty()) attempt_ = rows.front();
 }
 
-StopReply WorkerStop::check() { return submit("dry run", default_stop_grace, true); }
-
-StopReply WorkerStop::request(const std::string& reason, Milliseconds grace) {
-  return submit(reason, grace, false);
-}
-
-StopReply WorkerStop::submit(const std::string& reason, Milliseconds grace, bool dry_run) {
+StopReply WorkerStop::request(const std::string& reason, Milliseconds grace, bool dry_run) {
   const std::string interval = fmt::format("{} milliseconds", grace.count());
   std::string text = "{}";
   if (!queue_) {

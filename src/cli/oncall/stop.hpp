@@ -31,14 +31,13 @@ class WorkerStop {
   WorkerStop(Connection& control, Job job);
 
   // Changes nothing. The result is "eligible", or a rejection.
-  StopReply check();
+  StopReply check() { return request("dry run", default_stop_grace, true); }
   // The result is "requested", or a rejection.
-  StopReply request(const std::string& reason, Milliseconds grace);
+  StopReply request(const std::string& reason, Milliseconds grace, bool dry_run = false);
   // REQUIRES: request() has succeeded.
   std::string progress();
 
  private:
-  StopReply submit(const std::string& reason, Milliseconds grace, bool dry_run);
   std::string call_queue(const std::string& call, const std::string& reason);
 
   Connection& control_;

@@ -30,23 +30,18 @@ constexpr const char* healthy_jobs_of_kind =
 
 }  // namespace
 
-std::vector<Job> read_oldest_unmirrored(Connection& connection, const std::string& kind) {
-  std::vector<Job> jobs;
-  if (!has_trusted_mirror(connection)) return jobs;
+void add_oldest_unmirrored(Connection& connection, const std::string& kind,
+                           std::vector<Job>& jobs) {
+  if (!has_trusted_mirror(connection)) return;
   const std::string statement =
       "SELECT id, worker, details, " + age_of("lost_at") + healthy_jobs_of_kind +
       ", pg_catalog.jsonb_to_recordset(healthy -> 'oldest'::text)"
       " AS job (id text, worker text, details jsonb, lost_at timestamptz)";
   for (const Row& row : fetch(connection, statement, {kind})) {
-    Job& job = jobs.emplace_back();
-    job.kind = kind;
-    job.id = row[0];
-    job.state = "alive";
-    job.worker = label_worker(row[1]);
-    job.age = row.age(3);
-    set_details(job, row[2]);
+    if (std::ranges::count(jobs, row[0], &Job::id) > 0) continue;
+    jobs.push_back({kind, row[0], "alive", label_worker(row[1]), {}, {}, row.age(3)});
+    set_details(jobs.back(), row[2]);
   }
-  return jobs;
 }
 
 std::vector<Row> read_unmirrored_jobs(Connection& connection) {
@@ -59,30 +54,13 @@ std::vector<Row> read_unmirrored_jobs(Connection& connection) {
                    " LATERAL (SELECT pg_catalog.to_jsonb(u) OFFSET 0) AS columns (later)");
 }
 
-bool hides_ages(const Row& unmirrored) { return unmirrored.number(1) > 0 && !unmirrored.flag(5); }
-
-bool leaves_jobs_out(const Row& unmirrored) {
-  return unmirrored.has(3) && unmirrored.number(3) > 0;
-}
-
-std::vector<Job> read_oldest_jobs(Connection& connection, const std::string& kind,
-                                  std::size_t limit) {
-  std::vector<Job> jobs = read_jobs(connection, {.kind = kind, .limit = limit});
-  for (Job& job : read_oldest_unmirrored(connection, kind)) {
-    if (std::ranges::find(jobs, job.id, &Job::id) == jobs.end()) jobs.push_back(std::move(job));
-  }
-  std::ranges::stable_sort(jobs, std::ranges::greater(), &Job::age);
-  if (jobs.size() > limit) jobs.resize(limit);
-  return jobs;
-}
-
 std::vector<Row> read_unmirrored_workers(Connection& connection, const std::string& kind) {
   if (!has_trusted_mirror(connection)) return {};
   return fetch(
       connection,
-      "SELECT w.worker, counted.value, w.reason, " + age_of("w.checked_at") +
-          ", CASE WHEN w.fresh AND w.state = 'alive' THEN 'alive' ELSE 'unchecked' END" +
-          healthy_jobs_of_kind +
+      "SELECT CASE WHEN w.fresh AND w.state = 'alive' THEN 'alive' ELSE 'unchecked' END,"
+      " w.worker, w.reason, counted.value, NULL, " +
+          age_of("w.checked_at") + ", 0" + healthy_jobs_of_kind +
           ", pg_catalog.jsonb_each_text(healthy -> 'workers'::text) AS counted, ql3.workers AS w"
           " WHERE w.kind = $1::text"
           " AND pg_catalog.hashtextextended(w.worker, 0) = counted.key::bigint",

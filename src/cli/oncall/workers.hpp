@@ -13,7 +13,7 @@ struct WorkerSummary {
   std::string evidence;
   Seconds check_age;
   std::int64_t jobs = 0;
-  std::vector<Job> oldest;  // a few, and only from among the oldest of the kind
+  std::vector<Job> oldest = {};  // a few, and only from among the oldest of the kind
 };
 
 struct WorkerList {

@@ -24,8 +24,8 @@ constexpr const char* moment_statement =
     " AND pg_catalog.current_setting('transaction_read_only') = 'off'";
 
 constexpr const char* counts_statement =
-    "SELECT kind, state, targets, more, paused FROM ql3.backlog WHERE targets > 0"
-    " ORDER BY kind, state LIMIT 50";
+    "SELECT pg_catalog.to_json(b) FROM (SELECT kind, state, targets, more, paused"
+    " FROM ql3.backlog WHERE targets > 0 ORDER BY kind, state LIMIT 50) AS b";
 
 constexpr const char* halted_statement =
     "SELECT cause || ': ' || reason FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 3";
@@ -49,10 +49,6 @@ constexpr const char* rows_statement =
     "(SELECT standing, 'dispatch', attempt::text, writer, NULL, 0, EXTRACT(epoch FROM age)::bigint,"
     " pg_catalog.concat_ws(' ', request_uid, '/', item, action) || coalesce(': ' || detail, '')"
     " FROM ql3.dispatches_open LIMIT $1::integer)";
-
-std::string word(const Result& rows, int row, int column) {
-  return std::string(rows.text(row, column));
-}
 
 auto find_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
   return std::find_if(rows.begin(), rows.end(), [&](const TopRow& each) {
@@ -89,9 +85,6 @@ void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
 
 // The views know only jobs that were claimed, which those of a lost host never are.
 void add_job_states(Connection& connection, TopSnapshot& seen) {
-  for (TopRow& row : seen.rows) {
-    if (row.state == "manual") row.label = "parked";
-  }
   for (const auto& [kind, counts] : seen.report.overview.kinds) {
     for (const oncall::Job& job : counts.oldest) {
       if (job.state == "alive") add_healthy_row(seen.rows, job);
@@ -111,44 +104,31 @@ void add_job_states(Connection& connection, TopSnapshot& seen) {
 
 }  // namespace
 
-ConnectionOptions top_connection(const DatabaseOptions& options) {
+ConnectionOptions top_connection(const DatabaseOptions& options, bool writes) {
   ConnectionOptions connection = connection_to(options, "ql3 top");
   // Looking works on a standby too.
-  connection.read_write = false;
+  connection.read_write = writes;
   connection.on_notice = nullptr;
   return connection;
 }
 
 TopSnapshot read_snapshot(Connection& connection) {
   TopSnapshot seen;
-  const Result moment = connection.query(moment_statement, {}, look_limit);
-  seen.at = word(moment, 0, 0);
-  seen.writable = moment.boolean(0, 1);
-  const Result counts = connection.query(counts_statement, {}, look_limit);
-  for (int row = 0; row < counts.rows(); ++row) {
-    seen.counts.push_back({word(counts, row, 0), word(counts, row, 1), counts.integer(row, 2),
-                           counts.boolean(row, 3), counts.boolean(row, 4)});
+  const auto fetch = [&](const char* statement, const std::vector<Parameter>& parameters = {}) {
+    return oncall::rows_of(connection.query(statement, parameters, look_limit));
+  };
+  const oncall::Row moment = fetch(moment_statement).at(0);
+  seen.at = moment[0];
+  seen.writable = moment.flag(1);
+  for (const oncall::Row& row : fetch(counts_statement)) {
+    seen.backlog.push_back(nlohmann::ordered_json::parse(row[0]));
   }
-  const Result halted = connection.query(halted_statement, {}, look_limit);
-  for (int row = 0; row < halted.rows(); ++row) seen.halted.push_back(word(halted, row, 0));
-  const Parameter most[] = {std::to_string(rows_max)};
-  const Result rows = connection.query(rows_statement, most, look_limit);
+  for (const oncall::Row& row : fetch(halted_statement)) seen.halted.push_back(row[0]);
   std::map<std::string, int> read;
-  for (int row = 0; row < rows.rows(); ++row) {
-    TopRow one{word(rows, row, 0),
-               word(rows, row, 1),
-               word(rows, row, 2),
-               word(rows, row, 3),
-               {},
-               {},
-               {},
-               {}};
-    if (!rows.is_null(row, 4)) one.version = rows.integer(row, 4);
-    one.failures = rows.integer(row, 5);
-    if (!rows.is_null(row, 6)) one.age = rows.integer(row, 6);
-    one.detail = word(rows, row, 7);
-    if (++read[one.state] == rows_max) seen.more = true;
-    seen.rows.push_back(std::move(one));
+  for (const oncall::Row& row : fetch(rows_statement, {std::to_string(rows_max)})) {
+    seen.rows.push_back({row[0], row[1], row[2], row[3], row.age(4), row.number(5), row.age(6),
+                         row[7], row[0] == "manual" ? "parked" : ""});
+    if (++read[row[0]] == rows_max) seen.more = true;
   }
   static findings::Examiner examiner(*oncall::queue_facts(), {.oldest_jobs = top_oldest_jobs});
   seen.report = examiner.examine(&connection);
@@ -158,16 +138,10 @@ TopSnapshot read_snapshot(Connection& connection) {
 
 TopFeed::TopFeed(const DatabaseOptions& options, Milliseconds interval, int wake)
     : reading_(top_connection(options)),
-      acting_([&] {
-        ConnectionOptions acting = top_connection(options);
-        acting.read_write = true;
-        return acting;
-      }()),
+      acting_(top_connection(options, true)),
       interval_(interval),
       wake_(wake),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
-
-TopFeed::~TopFeed() = default;
 
 void TopFeed::look_now() {
   const std::lock_guard lock(mutex_);

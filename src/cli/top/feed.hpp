@@ -4,7 +4,6 @@
 
 #include <condition_variable>
 #include <deque>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -28,8 +27,6 @@ class TopFeed {
 
   // `wake` is an eventfd that is written for every piece of news.
   TopFeed(const DatabaseOptions& options, Milliseconds interval, int wake);
-  // Waits for a statement in flight, at most its limit.
-  ~TopFeed();
 
   void look_now();
   void release(TopRelease wish);
@@ -53,9 +50,9 @@ class TopFeed {
   bool busy_ = false;
   std::deque<TopRelease> wishes_;
   std::deque<News> news_;
-  std::jthread thread_;
+  std::jthread thread_;  // its end waits for a statement in flight
 };
 
-ConnectionOptions top_connection(const DatabaseOptions& options);
+ConnectionOptions top_connection(const DatabaseOptions& options, bool writes = false);
 
 }  // namespace ql3::cli

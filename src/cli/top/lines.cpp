@@ -15,8 +15,6 @@ namespace ql3::cli {
 
 namespace {
 
-constexpr const char* order_words[] = {"age", "failures", "kind", "state", "owner"};
-
 struct Column {
   const char* name;
   int width;
@@ -96,8 +94,7 @@ std::string counts_line(const oncall::Overview& overview) {
     std::string text;
     for (const char* const state : oncall::job_states) {
       if (counts.jobs.at(state) == 0) continue;
-      text += fmt::format("{}{}{} {}", text.empty() ? "" : ", ", counts.jobs.at(state),
-                          counts.capped ? "+" : "", state);
+      text += fmt::format("{}{} {}", text.empty() ? "" : ", ", counts.count_text(state), state);
     }
     if (const oncall::Seconds age = counts.oldest_age(); age > 0) {
       text += ", oldest " + oncall::duration_text(*age);

@@ -60,12 +60,9 @@ bool is_blank(const std::string& text) { return text.find_first_not_of(' ') == s
 }  // namespace
 
 std::optional<TopOrder> order_of(std::string_view word) {
-  if (word == "age") return TopOrder::age;
-  if (word == "failures") return TopOrder::failures;
-  if (word == "kind") return TopOrder::kind;
-  if (word == "state") return TopOrder::state;
-  if (word == "owner") return TopOrder::owner;
-  return std::nullopt;
+  const auto* const found = std::ranges::find(order_words, word);
+  if (found == std::end(order_words)) return std::nullopt;
+  return static_cast<TopOrder>(found - order_words);
 }
 
 TopModel::TopModel(TopOrder order, std::string filter)

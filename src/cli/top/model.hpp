@@ -11,6 +11,7 @@
 namespace ql3::cli {
 
 enum class TopOrder { age, failures, kind, state, owner };
+inline constexpr std::string_view order_words[] = {"age", "failures", "kind", "state", "owner"};
 
 std::optional<TopOrder> order_of(std::string_view word);
 

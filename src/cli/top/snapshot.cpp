@@ -18,16 +18,8 @@ nlohmann::ordered_json to_json(const TopSnapshot& snapshot) {
                     {"age_seconds", row.age ? json(*row.age) : json(nullptr)},
                     {"detail", row.detail}});
   }
-  json counts = json::array();
-  for (const TopCount& each : snapshot.counts) {
-    counts.push_back({{"kind", each.kind},
-                      {"state", each.state},
-                      {"targets", each.targets},
-                      {"more", each.more},
-                      {"paused", each.paused}});
-  }
-  return {{"at", snapshot.at}, {"writable", snapshot.writable}, {"more", snapshot.more},
-          {"backlog", counts}, {"halted", snapshot.halted},     {"rows", rows}};
+  return {{"at", snapshot.at},           {"writable", snapshot.writable}, {"more", snapshot.more},
+          {"backlog", snapshot.backlog}, {"halted", snapshot.halted},     {"rows", rows}};
 }
 
 }  // namespace ql3::cli

@@ -40,21 +40,13 @@ struct TopRow {
   }
 };
 
-struct TopCount {
-  std::string kind;
-  std::string state;
-  long long targets = 0;
-  bool more = false;
-  bool paused = false;
-};
-
 struct TopSnapshot {
   std::string at;  // the server's clock, HH:MM:SS
   bool writable = false;
   // Some view had more rows than are read.
   bool more = false;
   std::vector<TopRow> rows;
-  std::vector<TopCount> counts;
+  nlohmann::ordered_json backlog = nlohmann::ordered_json::array();  // only --json shows it
   std::vector<std::string> halted;
   findings::Report report = {};
 };

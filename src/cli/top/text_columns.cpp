@@ -2,31 +2,9 @@
 
 #include <cwchar>
 
+#include "core/utf8.hpp"
+
 namespace ql3::cli {
-
-namespace {
-
-// The character at the front of a text and its bytes; '?' and one byte for what is no UTF-8.
-struct Front {
-  char32_t code;
-  std::size_t bytes;
-};
-
-Front front_of(std::string_view text) {
-  const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-  const unsigned char lead = byte(0);
-  if (lead < 0x80) return {lead, 1};
-  const std::size_t size = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || text.size() < size) return {U'?', 1};
-  char32_t code = lead & (0x7fU >> size);
-  for (std::size_t at = 1; at < size; ++at) {
-    if ((byte(at) & 0xc0U) != 0x80U) return {U'?', 1};
-    code = (code << 6) | (byte(at) & 0x3fU);
-  }
-  return {code, size};
-}
-
-}  // namespace
 
 std::string in_columns(std::string_view text, int columns) {
   std::string out;
@@ -35,9 +13,9 @@ std::string in_columns(std::string_view text, int columns) {
   std::size_t mark = 0;
   int mark_at = 0;
   while (!text.empty()) {
-    const Front front = front_of(text);
-    int width = wcwidth(static_cast<wchar_t>(front.code));
-    const bool shown = width >= 0 && !(front.code == U'?' && text[0] != '?');
+    const std::string_view front = text.substr(0, utf8_character(text, 0));
+    int width = front.empty() ? -1 : wcwidth(static_cast<wchar_t>(decode_code_point(front)));
+    const bool shown = width >= 0;
     if (!shown) width = 1;
     if (used + width > columns) {
       if (columns < 1) return {};
@@ -46,10 +24,9 @@ std::string in_columns(std::string_view text, int columns) {
       used = mark_at + 1;
       break;
     }
-    if (shown) out.append(text.substr(0, front.bytes));
-    else out += '?';
+    out += shown ? front : "?";
     used += width;
-    text.remove_prefix(front.bytes);
+    text.remove_prefix(front.empty() ? 1 : front.size());
     if (used < columns) {
       mark = out.size();
       mark_at = used;

@@ -3,19 +3,14 @@
 #include <civetweb.h>
 #include <fmt/format.h>
 #include <openssl/crypto.h>
-#include <openssl/rand.h>
+
+#include "client/claim_token.hpp"
 
 namespace ql3::cli::web {
 
 namespace {
 
-std::string new_web_secret() {
-  unsigned char bytes[32];
-  if (RAND_bytes(bytes, sizeof bytes) != 1) throw std::runtime_error("could not generate a token");
-  std::string hex;
-  for (const unsigned char byte : bytes) hex += fmt::format("{:02x}", byte);
-  return hex;
-}
+constexpr std::size_t web_secret_bytes = 32;
 
 bool matches_web_secret(std::string_view given, const std::string& secret) {
   return given.size() == secret.size() &&
@@ -36,10 +31,10 @@ std::string loopback_name(std::string_view authority) {
 }
 
 Access::Access()
-    : login_token_(new_web_secret()),
-      form_token_(new_web_secret()),
-      cookie_name_("ql3_" + new_web_secret().substr(0, 8)),
-      cookie_value_(new_web_secret()) {}
+    : login_token_(random_hex(web_secret_bytes)),
+      form_token_(random_hex(web_secret_bytes)),
+      cookie_name_("ql3_" + random_hex(4)),
+      cookie_value_(random_hex(web_secret_bytes)) {}
 
 bool Access::has_session(const Request& request) const {
   char value[128] = {};

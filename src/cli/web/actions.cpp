@@ -1,6 +1,5 @@
 // Confirming and performing an operator's action.
 #include "cli/control/request.hpp"
-#include "cli/web/stop_worker.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 
@@ -209,7 +208,12 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
 }  // namespace
 
 Page confirm_action(const Visit& visit) {
-  if (visit.fields.require("action") == "stop") return confirm_stop(visit);
+  ValueList hidden;
+  for (const char* const name : {"action", "kind", "job", "attempt", "state"}) {
+    for (const std::string& value : visit.fields.all(name))
+      hidden.emplace_back(Values{{"name", name}, {"value", value}});
+  }
+  if (visit.fields.require("action") == "stop") return confirm_stop(visit, hidden);
   const WebAction& action = requested_action(visit.fields);
   ValueList items;
   bool offers_force = false;
@@ -224,11 +228,6 @@ Page confirm_action(const Visit& visit) {
     }
   } else {
     items.emplace_back(action_subject(visit, action));
-  }
-  ValueList hidden;
-  for (const char* const name : {"action", "kind", "job", "attempt", "state"}) {
-    for (const std::string& value : visit.fields.all(name))
-      hidden.emplace_back(Values{{"name", name}, {"value", value}});
   }
   return {"confirm",
           action.title,

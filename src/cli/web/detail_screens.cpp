@@ -47,8 +47,7 @@ ValueList read_timeline(Connection& connection, const std::string& kind, const s
         Values{{"event", times > 1 ? fmt::format("{} {}{} times", row[0], times, capped) : row[0]},
                {"actor", row[1]},
                {"note", row[2]},
-               {"evidence", row[3]},
-               {"has_evidence", row.has(3)},
+               {"evidence", row.has(3) ? Value(row[3]) : false},
                {"at", row[4]},
                {"when", oncall::ago(row.age(5))}});
   }

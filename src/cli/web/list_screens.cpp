@@ -1,10 +1,9 @@
 // The list of jobs, and search results.
-#include <algorithm>
 #include <sstream>
 
-#include "cli/oncall/job_details.hpp"
 #include "cli/oncall/unmirrored.hpp"
 #include "cli/web/values.hpp"
+#include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::web {
@@ -49,19 +48,6 @@ ValueList omitted_jobs(Connection& connection, const std::string& kind, const st
   return omitted;
 }
 
-// ql3 watch reports the oldest of the healthy jobs that it does not mirror. Returns how many were
-// added.
-std::int64_t add_healthy_jobs(Connection& connection, const std::string& kind,
-                              std::vector<oncall::Job>& jobs) {
-  const std::int64_t before = std::ssize(jobs);
-  for (oncall::Job& job : oncall::read_oldest_unmirrored(connection, kind)) {
-    if (jobs.size() < jobs_per_page &&
-        std::ranges::find(jobs, job.id, &oncall::Job::id) == jobs.end())
-      jobs.push_back(std::move(job));
-  }
-  return std::ssize(jobs) - before;
-}
-
 void search_kind(Connection& connection, const std::string& kind, const std::string& id,
                  ValueList& found) {
   try {
@@ -102,7 +88,7 @@ ValueList search_listed_ids(Connection& connection, const std::string& list) {
   std::istringstream parts(list);
   std::string part;
   for (int count = 0; count < listed_ids_max && std::getline(parts, part, ','); ++count) {
-    const std::string id = oncall::trimmed(part);
+    const std::string id(input::trimmed(part));
     if (id.empty()) continue;
     for (const auto& each : search_everything(connection, id)) found.push_back(each);
   }
@@ -128,7 +114,10 @@ Page jobs_screen(const Visit& visit) {
   if (has_next) jobs.pop_back();
   const bool wants_healthy = page == 1 && fields.find("state").value_or("alive") == "alive" &&
                              !fields.find("q") && !fields.find("host");
-  const std::int64_t healthy = wants_healthy ? add_healthy_jobs(visit.connection, kind, jobs) : 0;
+  const std::int64_t mirrored = std::ssize(jobs);
+  if (wants_healthy) oncall::add_oldest_unmirrored(visit.connection, kind, jobs);
+  if (jobs.size() > jobs_per_page) jobs.resize(jobs_per_page);
+  const std::int64_t healthy = std::ssize(jobs) - mirrored;
   ValueList rows;
   for (const oncall::Job& job : jobs) rows.emplace_back(values_of(job));
 
@@ -151,15 +140,13 @@ Page jobs_screen(const Visit& visit) {
            {"page", std::to_string(page)},
            {"here", page_link(page)},
            {"all_selected", fields.find("all").has_value()},
-           {"has_previous", page > 1},
-           {"previous", page_link(page - 1)},
-           {"has_next", has_next},
-           {"next", page_link(page + 1)}}};
+           {"previous", page > 1 ? Value(page_link(page - 1)) : false},
+           {"next", has_next ? Value(page_link(page + 1)) : false}}};
 }
 
 Page search_screen(const Visit& visit) {
   const std::string typed = visit.fields.find("q").value_or("");
-  const std::string search = oncall::trimmed(typed);
+  const std::string search(input::trimmed(typed));
   if (search.empty()) return overview_screen(visit);
   // An id may contain any character, so the exact text comes first.
   ValueList found = search_everything(visit.connection, typed);

@@ -30,11 +30,9 @@ Values problem_values(const findings::Finding& problem, const std::string& dsn) 
           {"example", problem.example},
           {"advice", problem.advice},
           {"link", problem_link(problem)},
-          {"fix", problem.full_fix(dsn)},
-          {"has_fix", !problem.full_fix(dsn).empty()},
-          {"has_remedy", problem.remedy.has_value()},
+          {"fix", problem.full_fix(dsn).empty() ? false : Value(problem.full_fix(dsn))},
           {"purpose", problem.fix},
-          {"remedy", problem.remedy ? command_line(*problem.remedy, dsn) : ""},
+          {"remedy", problem.remedy ? Value(command_line(*problem.remedy, dsn)) : false},
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
 }
 
@@ -49,15 +47,14 @@ std::string count_link(const std::string& kind, const std::string& state,
 Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
   ValueList cells;
   for (const char* const state : oncall::job_states) {
+    const bool has_jobs = counts.jobs.at(state) > 0 && !counts.unreadable;
     cells.emplace_back(Values{{"state", state},
                               {"count", counts.count_text(state)},
-                              {"has_link", counts.jobs.at(state) > 0 && !counts.unreadable},
-                              {"link", count_link(kind, state, counts)}});
+                              {"link", has_jobs ? Value(count_link(kind, state, counts)) : false}});
   }
   return {{"kind", kind},
           {"counts", cells},
-          {"waiting", counts.waiting ? findings::waiting_text(*counts.waiting) : ""},
-          {"has_waiting", counts.waiting.has_value()},
+          {"waiting", counts.waiting ? Value(findings::waiting_text(*counts.waiting)) : false},
           {"paused", counts.paused.has_value()},
           {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
 }

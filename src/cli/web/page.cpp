@@ -4,13 +4,8 @@ namespace ql3::cli::web {
 
 namespace {
 
-struct WebAsset {
-  std::string_view name;
-  const char* text;
-};
-
 // Each file is one initializer.
-constexpr WebAsset web_assets[] = {
+const std::map<std::string, const char*> web_assets = {
 #include "cli/web/assets/commands.inc"
 #include "cli/web/assets/confirm.inc"
 #include "cli/web/assets/dispatch.inc"
@@ -26,29 +21,22 @@ constexpr WebAsset web_assets[] = {
 #include "cli/web/assets/workers.inc"
 };
 
-std::string web_asset(std::string_view name) {
-  for (const WebAsset& each : web_assets) {
-    if (each.name == name) return each.text;
-  }
-  throw std::logic_error("no template is named " + std::string(name));
-}
-
 }  // namespace
 
 Response render(Page page) {
   using kainjow::mustache::partial;
   for (const char* const name : {"commands", "job_buttons", "timeline"}) {
-    page.values.emplace(name, partial([name] { return web_asset(name); }));
+    page.values.emplace(name, partial([name] { return web_assets.at(name); }));
   }
-  page.values.emplace("content", partial([&] { return web_asset(page.name); }));
+  page.values.emplace("content", partial([&] { return web_assets.at(page.name); }));
   page.values.emplace("page_title", page.title);
   page.values.emplace("on_" + page.name, true);
-  kainjow::mustache::mustache layout(web_asset("layout"));
+  kainjow::mustache::mustache layout(web_assets.at("layout"));
   std::string html = layout.render(kainjow::mustache::data(page.values));
   if (!layout.is_valid()) throw std::logic_error(layout.error_message());
   return {page.status, std::move(html)};
 }
 
-Response stylesheet() { return {200, web_asset("style"), {}, "text/css"}; }
+Response stylesheet() { return {200, web_assets.at("style"), {}, "text/css"}; }
 
 }  // namespace ql3::cli::web

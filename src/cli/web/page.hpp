@@ -7,6 +7,7 @@
 
 namespace ql3::cli::web {
 
+using Value = kainjow::mustache::data;  // only false and an empty list hide a section
 using Values = kainjow::mustache::object;
 using ValueList = kainjow::mustache::list;
 

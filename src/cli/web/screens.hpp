@@ -31,5 +31,7 @@ Page search_screen(const Visit& visit);
 // An action takes two POST requests: the first only asks for a reason.
 Page confirm_action(const Visit& visit);
 Page perform_action(const Visit& visit);
+Page confirm_stop(const Visit& visit, const ValueList& hidden);
+Page perform_stop(const Visit& visit);
 
 }  // namespace ql3::cli::web

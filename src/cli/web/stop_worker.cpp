@@ -1,8 +1,4 @@
-#include "cli/web/stop_worker.hpp"
-
-#include <string>
-#include <vector>
-
+// The action "stop": ql3 requeue --stop-worker, without waiting for the worker's exit.
 #include <fmt/format.h>
 
 #include "cli/control/request.hpp"
@@ -42,7 +38,7 @@ Milliseconds requested_grace(const Fields& fields) {
 
 }  // namespace
 
-Page confirm_stop(const Visit& visit) {
+Page confirm_stop(const Visit& visit, const ValueList& hidden) {
   const oncall::Job shown = job_to_stop(visit.fields);
   const Values item = present_state(visit, shown);
   const oncall::StopReply plan = oncall::WorkerStop(visit.connection, shown).check();
@@ -58,10 +54,6 @@ Page confirm_stop(const Visit& visit) {
                  {"grace", to_text(oncall::default_stop_grace)}};
   if (const auto unlisted = plan.other_count - std::ssize(plan.other_jobs); unlisted > 0) {
     stop.emplace("more", std::to_string(unlisted));
-  }
-  ValueList hidden;
-  for (const char* const name : {"action", "kind", "job"}) {
-    hidden.emplace_back(Values{{"name", name}, {"value", visit.fields.require(name)}});
   }
   return {"confirm",
           "Stop worker",

@@ -16,15 +16,14 @@ Values values_of(const oncall::Job& job) {
           {"kind", job.kind},
           {"id", job.id},
           {"listed", true},
-          {"type", job.type},
-          {"has_type", !job.type.empty()},
+          {"type", job.type.empty() ? false : Value(job.type)},
           {"age", age_text(job)},
           {"worker", job.worker.text()},
           {"reason", job.reason},
           {"run", job.run_id},
           {"checked", oncall::ago(job.check_age)},
           {"is_mirrored", !job.attempt.empty()},
-          {"selection", selection_of(job)}};
+          {"selection", job.attempt + ":" + percent_encode(job.id)}};
 }
 
 Values values_of_unlisted(const std::string& kind, const std::string& id) {
@@ -38,8 +37,7 @@ Values values_of_unlisted(const std::string& kind, const std::string& id) {
 
 Values values_of_unlisted(Connection& connection, const std::string& kind, const std::string& id) {
   Values values = values_of_unlisted(kind, id);
-  values.erase("summary");
-  values.emplace("summary", oncall::summary_of_unlisted(connection, kind, id));
+  values.insert_or_assign("summary", oncall::summary_of_unlisted(connection, kind, id));
   return values;
 }
 
@@ -61,18 +59,12 @@ Values values_of(const oncall::Attempt& attempt) {
           {"undecided", attempt.is_undecided()}};
 }
 
-std::string selection_of(const oncall::Job& job) {
-  return job.attempt + ":" + percent_encode(job.id);
-}
-
 oncall::Job parse_selection(const std::string& kind, const std::string& selection) {
   const std::size_t colon = selection.find(':');
   if (colon == std::string::npos) throw HttpError(400, "A selected job has no attempt.");
-  oncall::Job job;
-  job.kind = kind;
-  job.attempt = selection.substr(0, colon);
-  job.id = percent_decode(selection.substr(colon + 1));
-  return job;
+  return {.kind = kind,
+          .id = percent_decode(selection.substr(colon + 1)),
+          .attempt = selection.substr(0, colon)};
 }
 
 }  // namespace ql3::cli::web

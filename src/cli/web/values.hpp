@@ -15,7 +15,6 @@ Values values_of_unlisted(const std::string& kind, const std::string& id);
 Values values_of_unlisted(Connection& connection, const std::string& kind, const std::string& id);
 
 // A form names a job as ATTEMPT:ID. The id is encoded because browsers change line breaks.
-std::string selection_of(const oncall::Job& job);
 oncall::Job parse_selection(const std::string& kind, const std::string& selection);
 
 }  // namespace ql3::cli::web

@@ -20,16 +20,6 @@ constexpr std::pair<std::uint32_t, std::uint32_t> invisible_code_points[] = {
     {0x205F, 0x206F}, {0x3000, 0x3000}, {0x3164, 0x3164}, {0xFEFF, 0xFEFF}, {0xFFA0, 0xFFA0},
 };
 
-// REQUIRES: one well-formed UTF-8 character.
-std::uint32_t decode_code_point(std::string_view character) noexcept {
-  std::uint32_t value = static_cast<unsigned char>(character.front());
-  if (character.size() > 1) value &= 0x7FU >> character.size();
-  for (const char byte : character.substr(1)) {
-    value = (value << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
-  }
-  return value;
-}
-
 bool is_invisible_character(std::string_view character) noexcept {
   if (character.empty()) return false;
   const std::uint32_t value = decode_code_point(character);

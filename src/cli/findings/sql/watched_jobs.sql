@@ -1,7 +1,9 @@
 -- The oldest batch of a source, in the states that ql3_job_groups() would give it from the results
 -- that watchers have published. The rules are those of src/pg/oncall/job_state.cpp.
 WITH @batch@,
-reports AS (@reports@),
+reports AS (
+  SELECT * FROM @reports@ WHERE kind = @kind@ AND NOT stopped AND seen_at > now() - interval '20 s'
+     AND (expires_at > now() OR jsonb_typeof(results) = 'object')),
 verdicts AS MATERIALIZED (
   SELECT DISTINCT ON (1) r ->> 0 AS worker, r ->> 1 AS state, r ->> 2 AS reason, checked_at,
          (r ->> 3)::timestamptz AS alive_after, (r ->> 4)::timestamptz AS alive_before

@@ -5,7 +5,7 @@
 {{#listed}}
 <dl class="card">
   <dt>Kind</dt><dd>{{kind}}</dd>
-  {{#has_type}}<dt>Type</dt><dd>{{type}}</dd>{{/has_type}}
+  {{#type}}<dt>Type</dt><dd>{{type}}</dd>{{/type}}
   <dt>Age</dt><dd>{{age}}</dd>
   <dt>Run</dt><dd>{{run}}</dd>
   <dt>Worker</dt><dd>{{worker}}</dd>

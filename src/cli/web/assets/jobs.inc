@@ -50,8 +50,8 @@
 <p class="muted">Not listed: {{.}} with a live worker. Use the search box to open one by its id.</p>
 {{/omitted}}
 <nav class="bar" aria-label="Pages">
-  {{#has_previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/has_previous}}
+  {{#previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/previous}}
   <span class="muted">Page {{page}}</span>
-  {{#has_next}}<a href="{{next}}" rel="next">Next</a>{{/has_next}}
+  {{#next}}<a href="{{next}}" rel="next">Next</a>{{/next}}
 </nav>
 )asset"},

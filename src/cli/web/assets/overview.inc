@@ -6,7 +6,7 @@
   {{^refresh}}<a href="/">Refresh every 5 s</a>{{/refresh}}
 </p>
 {{#banners}}
-<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#has_fix}}<pre>{{fix}}</pre>{{/has_fix}}</div>
+<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#fix}}<pre>{{fix}}</pre>{{/fix}}</div>
 {{/banners}}
 {{#problems}}
 <a class="card item problem" href="{{link}}" data-state="{{state}}">
@@ -14,9 +14,9 @@
   <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p></div>
   <small>{{checked}}</small>
 </a>
-{{#has_remedy}}
+{{#remedy}}
 <div class="card remedy" data-state="{{state}}"><p class="muted">{{purpose}}:</p><pre>{{remedy}}</pre></div>
-{{/has_remedy}}
+{{/remedy}}
 {{/problems}}
 
 <h2>Jobs by state</h2>
@@ -35,11 +35,11 @@
   </div>
   <div class="counts">
     {{#counts}}
-    {{#has_link}}<a href="{{link}}" data-state="{{state}}"><b>{{count}}</b> {{state}}</a>{{/has_link}}
-    {{^has_link}}<span class="muted"><b>{{count}}</b> {{state}}</span>{{/has_link}}
+    {{#link}}<a href="{{link}}" data-state="{{state}}"><b>{{count}}</b> {{state}}</a>{{/link}}
+    {{^link}}<span class="muted"><b>{{count}}</b> {{state}}</span>{{/link}}
     {{/counts}}
   </div>
-  {{#has_waiting}}<p class="waiting muted">Waiting: {{waiting}}.</p>{{/has_waiting}}
+  {{#waiting}}<p class="waiting muted">Waiting: {{waiting}}.</p>{{/waiting}}
 </section>
 {{/kinds}}
 {{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
@@ -53,7 +53,7 @@
   {{#findings}}
   <div class="item finding">
     <span class="badge" data-state="{{level}}">{{level}}</span>
-    <div><b>{{title}}</b> {{reason}}{{#has_fix}}<p>Fix: {{fix}}</p>{{/has_fix}}</div>
+    <div><b>{{title}}</b> {{reason}}{{#fix}}<p>Fix: {{fix}}</p>{{/fix}}</div>
   </div>
   {{/findings}}
 </div>
