@@ -5,6 +5,7 @@ import select
 import socket
 import struct
 import threading
+import time
 
 ATTACH_FILTER, DETACH_FILTER = 26, 27
 
@@ -14,12 +15,13 @@ class TcpProxy:
     `deaf`: nor does one that asks for a new connection. `mute`: what comes is taken and acknowledged,
     and goes nowhere. `refuse`: connections are taken and closed at once. `passes`: so many messages still
     get through, in either direction; the next one ends its connection, and so does each after it.
-    `rewrite`: a pair of byte strings; the first is replaced by the second."""
+    `rewrite`: a pair of byte strings; the first is replaced by the second. `delay`: seconds added to each request."""
 
     def __init__(self, stage):
         self.move(stage)
         self.mute = self.refuse = False
         self.passes = self.rewrite = None
+        self.delay = self.delayed = 0
         self.accepted, self.clients = 0, []
         self.listener = socket.create_server(("127.0.0.1", 0), backlog=200)
         self.port = self.listener.getsockname()[1]
@@ -99,6 +101,9 @@ class TcpProxy:
                             self.passes -= 1
                             if self.passes < 0:
                                 return
+                        if self.delay and ready is client:
+                            self.delayed += 1
+                            time.sleep(self.delay)
                         if self.rewrite:
                             data = data.replace(*self.rewrite)
                         if not self.mute:
