@@ -9,6 +9,7 @@
 
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/output.hpp"
 #include "cli/presets/template.hpp"
 #include "client/store_error.hpp"
@@ -185,12 +186,12 @@ void keep_unfinished_jobs(nlohmann::ordered_json& rows) {
 
 std::optional<std::vector<Section>> read_sections(Connection& connection) {
   std::vector<Section> sections;
+  const std::string history = oncall::history_of(connection);
   for (const Query& query : queries) {
     Section section{query.name, query.title, query.columns, nlohmann::ordered_json::array(),
                     query.next};
     try {
-      const std::string statement =
-          presets::fill_script(query.statement, {{"history", "ql3.history"}});
+      const std::string statement = presets::fill_script(query.statement, {{"history", history}});
       const Result rows = connection.query(statement.c_str(), {}, view_limit);
       for (int row = 0; row < rows.rows(); ++row) {
         nlohmann::ordered_json one;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/presets/template.hpp"
 
 namespace ql3::cli::oncall {
@@ -41,7 +42,7 @@ std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFac
 
 std::vector<Row> read_crash_loops(Connection& connection) {
   if (!can_read_history(connection)) return {};
-  return fetch(connection, crash_loops_query("ql3.history"));
+  return fetch(connection, crash_loops_query(history_of(connection)));
 }
 
 std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,

@@ -8,6 +8,7 @@
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/names.hpp"
 
@@ -131,9 +132,8 @@ std::optional<std::string> last_recovery(Connection& connection, const std::stri
   const std::vector<Row> last =
       fetch(connection,
             "SELECT coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
-                age_of("judged_at") +
-                " FROM ql3.history WHERE kind = $1::text AND id = $2::text AND result = "
-                "'concluded' LIMIT 1",
+                age_of("judged_at") + " FROM " + history_of(connection) +
+                " WHERE kind = $1::text AND id = $2::text AND result = 'concluded' LIMIT 1",
             {kind, id});
   if (last.empty()) return std::nullopt;
   return fmt::format("{}: {}", ago(last[0].age(1)), last[0][0]);

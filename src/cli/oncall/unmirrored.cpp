@@ -10,16 +10,16 @@ namespace {
 
 // Reading a relation can run its owner's code, so the owner must be a role that the caller trusts
 // anyway.
-bool has_trusted_mirror(Connection& connection) {
+bool has_trusted_mirror(Connection& connection, const char* relation = "unmirrored_jobs") {
   const char* const find_trusted =
       "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n,"
       " pg_catalog.pg_extension AS e WHERE n.oid = c.relnamespace AND n.nspname = 'ql3_watch'"
-      " AND c.relname = 'unmirrored_jobs' AND e.extname = 'ql3' AND n.nspowner = c.relowner"
+      " AND c.relname = $1::name AND e.extname = 'ql3' AND n.nspowner = c.relowner"
       " AND pg_catalog.has_schema_privilege(n.oid, 'USAGE')"
       " AND pg_catalog.has_table_privilege(c.oid, 'SELECT')"
       " AND (pg_catalog.pg_has_role(c.relowner, e.extowner, 'MEMBER')"
       " OR pg_catalog.pg_has_role(c.relowner, CURRENT_USER, 'MEMBER'))";
-  return !fetch(connection, find_trusted).empty();
+  return !fetch(connection, find_trusted, {relation}).empty();
 }
 
 // A watcher of version 1.1.0 creates the view with only three columns, so the others are read
@@ -29,6 +29,12 @@ constexpr const char* healthy_jobs_of_kind =
     " FROM ql3_watch.unmirrored_jobs AS u WHERE kind = $1::text OFFSET 0) AS pull";
 
 }  // namespace
+
+std::string history_of(Connection& connection) {
+  if (!has_trusted_mirror(connection, "retractions")) return "ql3.history";
+  return "(SELECT * FROM ql3.history AS h WHERE NOT EXISTS (SELECT FROM ql3_watch.retractions"
+         " WHERE judgement_id = h.judgement_id AND judged_at = h.judged_at OFFSET 0)) AS history";
+}
 
 void add_oldest_unmirrored(Connection& connection, const std::string& kind,
                            std::vector<Job>& jobs) {

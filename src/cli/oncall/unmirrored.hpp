@@ -1,9 +1,12 @@
-// The healthy jobs that ql3 watch counts, but does not copy to its control database.
+// What ql3 watch knows beyond the extension's views, such as the healthy jobs that it only counts.
 #pragma once
 
 #include "cli/oncall/jobs.hpp"
 
 namespace ql3::cli::oncall {
+
+// ql3.history for a FROM clause, without the requeues that the queue's database has not confirmed.
+std::string history_of(Connection& connection);
 
 // Rows of kind, jobs, age, the jobs that are neither healthy nor mirrored, whether only other
 // watchers check them, and whether the oldest are reported. Empty without ql3 watch.

@@ -4,6 +4,7 @@
 #include "cli/control/request.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {
@@ -20,7 +21,7 @@ constexpr const char* timeline_events = R"sql(
                WHEN result = 'parked' OR disposition = 'manual' THEN 'Parked'
                ELSE 'Checked' END AS event,
           coalesce(note, evidence ->> 'summary'::text) AS note, evidence::text, times
-     FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT $3::integer)
+     FROM {} WHERE kind = $1::text AND id = $2::text LIMIT $3::integer)
   UNION ALL
   SELECT at, actor, 'Operator action: ' || action, reason, NULL, 1
     FROM ql3.audit WHERE kind = $1::text AND id = $2::text)sql";
@@ -33,7 +34,8 @@ ValueList read_timeline(Connection& connection, const std::string& kind, const s
   const std::string statement =
       "SELECT event, actor, note, evidence,"
       " pg_catalog.to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS'), " +
-      oncall::age_of("at") + ", times FROM (" + timeline_events +
+      oncall::age_of("at") + ", times FROM (" +
+      fmt::format(timeline_events, oncall::history_of(connection)) +
       ") AS events ORDER BY at DESC LIMIT $3::integer";
   ValueList events;
   const std::vector<oncall::Row> rows =

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "cli/findings/waiting.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/web/values.hpp"
 #include "core/utf8.hpp"
 
@@ -12,8 +13,7 @@ constexpr std::size_t problems_shown_max = 200;
 
 std::string problem_link(const findings::Finding& problem) {
   if (problem.kind == "dispatch") return link_to("/dispatch", {{"attempt", problem.id}});
-  if (problem.count == 1 || problem.check == "crash_loop")
-    return job_link(problem.kind, problem.id);
+  if (problem.count == 1 || problem.state.empty()) return job_link(problem.kind, problem.id);
   const std::string search(problem.host.empty() ? cut_text(problem.text, 255) : "");
   return link_to(
       "/jobs",
@@ -31,7 +31,7 @@ Values problem_values(const findings::Finding& problem, const std::string& dsn) 
           {"advice", problem.advice},
           {"link", problem_link(problem)},
           {"fix", problem.full_fix(dsn).empty() ? false : Value(problem.full_fix(dsn))},
-          {"purpose", problem.fix},
+          {"purpose", problem.fix.empty() ? false : Value(problem.fix)},
           {"remedy", problem.remedy ? Value(command_line(*problem.remedy, dsn)) : false},
           {"checked", problem.check_age ? "checked " + oncall::ago(problem.check_age) : ""}};
 }
@@ -63,9 +63,8 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
 void add_latest_recoveries(Connection& connection, Values& values) {
   const std::string statement =
       "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
-      oncall::age_of("judged_at") +
-      " FROM (SELECT * FROM ql3.history LIMIT 10000) AS recent"
-      " WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
+      oncall::age_of("judged_at") + " FROM (SELECT * FROM " + oncall::history_of(connection) +
+      " LIMIT 10000) AS recent WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
   ValueList requeues;
   ValueList failures;
   std::set<std::string> seen;

@@ -11,7 +11,7 @@
 {{#problems}}
 <a class="card item problem" href="{{link}}" data-state="{{state}}">
   <span class="badge">{{state}}</span>
-  <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p></div>
+  <div><b>{{title}}</b> <small>{{example}}</small><p>{{reason}}</p><p>{{advice}}</p>{{^remedy}}{{#purpose}}<p>Fix: {{.}}</p>{{/purpose}}{{/remedy}}</div>
   <small>{{checked}}</small>
 </a>
 {{#remedy}}

@@ -1,4 +1,4 @@
--- Copies the actions of operators from ql3.audit to the log in the queue's database.
+-- Keeps the logs of the two databases in step: the actions of operators, and the requeues.
 
 -- ql3_watch is the role that every login takes in a private server.
 CREATE OR REPLACE FUNCTION ql3_watch.shared_event(event jsonb) RETURNS jsonb
@@ -65,3 +65,30 @@ BEGIN
   RETURN count(*) FROM jsonb_each(shared)
    WHERE (value ->> 'token')::uuid NOT IN (SELECT token FROM ql3_watch.holds WHERE kind = job_kind);
 END $$;
+
+-- A claim is concluded here before the queue's database has the verdict. If the mirror gets the job
+-- back, no requeue is confirmed. A private server then corrects its history (ql3_cache.retract). With
+-- --control the role cannot, so it lists those rows, and the screens leave them out.
+CREATE OR REPLACE FUNCTION ql3_watch.note_retraction() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  DELETE FROM ql3_watch.retractions AS r
+   WHERE judgement_id = ANY (ARRAY(SELECT judgement_id FROM ql3_watch.retractions ORDER BY 1 LIMIT 2))
+     AND NOT EXISTS (SELECT FROM ql3.history AS h WHERE h.judgement_id = r.judgement_id OFFSET 0);
+  INSERT INTO ql3_watch.retractions
+  SELECT judgement_id, judged_at FROM ql3.history
+   WHERE (kind, id, run_id) = (OLD.kind COLLATE "C", OLD.id COLLATE "C", OLD.run_id COLLATE "C")
+     AND lost_at = OLD.lost_at AND result = 'concluded'
+      ON CONFLICT DO NOTHING;
+  RETURN NULL;
+END $$;
+
+DO $retractions$ BEGIN
+  IF to_regclass('ql3_watch.retractions') IS NULL AND to_regnamespace('ql3_cache') IS NULL THEN
+    CREATE TABLE ql3_watch.retractions (
+      judgement_id bigint, judged_at timestamptz, PRIMARY KEY (judgement_id, judged_at));
+    GRANT SELECT ON ql3_watch.retractions TO PUBLIC;
+    CREATE TRIGGER ql3_note_retraction AFTER UPDATE OF verdict ON ql3_watch.jobs FOR EACH ROW
+      WHEN (OLD.verdict IS NOT NULL AND NEW.verdict IS NULL) EXECUTE FUNCTION ql3_watch.note_retraction();
+  END IF;
+END $retractions$;
