@@ -53,3 +53,5 @@ END $$;
 -- Include: record
 
 -- Include: deletions
+
+-- Include: takeovers

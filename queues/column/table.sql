@@ -194,7 +194,7 @@ DELETE FROM @home@.@records@ WHERE requeued_at < now() - interval '30 days';
        AND (j.name, j.lost_at) IS DISTINCT FROM (coalesce(a.worker_name, ''), a.lost_at);
     PERFORM set_config('ql3_source.wanted_ids', '', true);
   END IF;
-  PERFORM @home@.@prefix@_note_deletions()
+  PERFORM @home@.@prefix@_note_deletions(), @home@.@prefix@_note_takeovers()
 
 -- Define: other_damage
 @column_damage@

@@ -43,3 +43,19 @@ SELECT id::text FROM @home@.@records@
  WHERE id = ANY (@ids@::@id_type@[]) AND row_xmin = @home@.@prefix@_row_xmin(id::text, keys)
 
 -- Section: live_holder
+
+-- A retry, or the next run of a recurring task, is due after the earlier attempt's start. ql3 itself
+-- requeues the job of a live wrapper if a child process has died.
+-- Section: timeouts
+WITH job AS MATERIALIZED (SELECT @key_columns@, @due_at@ AS ql3_due FROM @table@ AS j WHERE @running:j@)
+SELECT t.id, t.started_at, NULL::interval, t.started_at
+  FROM @home@.@prefix@_takeovers AS t JOIN job ON (@id:job@)::text COLLATE "C" = t.id
+ WHERE (job.ql3_due > t.earlier_start + interval '1 s') IS NOT TRUE
+   AND @home@.@prefix@_tag_in(t.earlier_worker) IN (
+         SELECT left(incarnation, 20) COLLATE "C" FROM @home@.@prefix@_incarnation_states
+          WHERE incarnation_state = 'running')
+   AND NOT EXISTS (SELECT FROM @home@.@records@ AS a
+                    WHERE a.id::text COLLATE "C" = t.id AND a.requeued_at > t.earlier_start)
+
+-- Section: timeout_fix
+raise that timeout above your longest job

@@ -213,6 +213,10 @@ class Examination {
       finding.title = title + kind;
       return finding;
     };
+    for (Finding& each : report_.findings) {
+      if (each.kind != kind || each.check != "protected") continue;
+      if (!counts.supervised || counts.paused) each.text += "; but recovery is not running now";
+    }
     if (!counts.supervised) {
       const bool is_watched = control_ == nullptr || watch::is_routed();
       Finding& finding = report(

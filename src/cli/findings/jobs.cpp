@@ -61,6 +61,13 @@ bool has_sign_of_life(const JobGroup& group, const JobExamination& given) {
   });
 }
 
+// Without a watcher, no survey turns a recorded death into the state "dead".
+bool awaits_watcher(const JobGroup& group, const JobExamination& given) {
+  const std::string& state = group.worker.facts.incarnation_state;
+  return !given.counts.supervised && group.state == "unchecked" &&
+         (state.ends_with("exited") || state == "expired" || state == "presumed");
+}
+
 // The jobs of one host, or those without a host that have the same reason.
 struct HostJobs {
   std::vector<const JobGroup*> groups;
@@ -68,6 +75,7 @@ struct HostJobs {
   // Only the survey of a watcher makes a job unknown, which ql3 doctor does not wait for.
   static bool is_suspect(const JobGroup& group, const JobExamination& given) {
     if (group.state != "unchecked") return group.state != "alive";
+    if (awaits_watcher(group, given)) return true;
     if (group.worker.tagged) return group.worker.facts.incarnation_state == "lapsed";
     return given.workers != nullptr &&
            sight_of(given.workers->supervision, group.worker) == Sight::unseen;
@@ -91,7 +99,7 @@ struct HostJobs {
     }
     const bool is_undecided = group.state == "unknown" || group.state == "unchecked";
     const auto may_live = [&](const JobGroup* each) { return has_sign_of_life(*each, given); };
-    if (!is_undecided || worker.silence.ends_by_itself() ||
+    if (!is_undecided || awaits_watcher(group, given) || worker.silence.ends_by_itself() ||
         (!group.silent_for && given.workers == nullptr) || std::ranges::any_of(groups, may_live)) {
       return;
     }
@@ -126,7 +134,8 @@ struct HostJobs {
     } else if (are_in_time) {
       finding.severity = Severity::warn;
       finding.check = "recovering";
-    } else if (group.state == "dead" || group.worker.facts.silence.after.count() > 0) {
+    } else if (group.state == "dead" || awaits_watcher(group, given) ||
+               group.worker.facts.silence.after.count() > 0) {
       finding.check = "recovery_overdue";
     }
     if (group.state == "unchecked") {

@@ -65,8 +65,19 @@ bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, dou
          std::ranges::any_of(fleet.takers, is_older_taker);
 }
 
-Finding second_run_of(const std::string& id, const std::string& fix) {
+std::string due_option_fix(const presets::Queue& queue) {
+  return "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN";
+}
+
+Finding second_run_of(const presets::Queue& queue, const std::string& id, const std::string& fix) {
   const std::string risk = "its earlier worker may still be running it";
+  if (queue.preset.name == presets::custom_table_preset && queue.settings.table &&
+      queue.settings.table->options.due.empty()) {
+    return warning(
+        "worker_changed",
+        fmt::format("a second worker has taken job {}; unless that is a retry, {}", id, risk),
+        "to tell which, " + due_option_fix(queue));
+  }
   return failure("runs_twice",
                  fmt::format("the queue's own timeout has started job {} again, and {}", id, risk),
                  fix);
@@ -84,8 +95,7 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
   if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
   if (!waiting.is_defined && waiting.limit > 0) {
     found.push_back(
-        warning("waiting_unchecked", "waiting jobs are not checked",
-                "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN")
+        warning("waiting_unchecked", "waiting jobs are not checked", due_option_fix(queue))
             .of(kind));
   } else if (waiting.is_defined && waiting.stalled.empty()) {
     found.push_back({Severity::ok, "waiting", kind, {}, waiting_text(waiting.all)});
@@ -115,7 +125,7 @@ std::vector<Finding> examine_timeouts(inspect::QueueReader& reader, const preset
     if (!is_twice && (restarted.is_number() || !left)) continue;
     const std::string id = inspect::text_of(row, "id");
     const Finding finding = is_twice
-                                ? second_run_of(id, fix)
+                                ? second_run_of(queue, id, fix)
                                 : warning("timeout_near",
                                           fmt::format("the queue's own timeout will start job {} "
                                                       "again in {}, even if it is still running",

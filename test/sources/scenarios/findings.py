@@ -1,7 +1,11 @@
 """What ql3 reports about second runs, edited jobs, declined requeues and queues without a worker."""
 
+import contextlib
+
+import truth
 from suite import needs_trigger, only, only_tables, scenario, until
-from suite.sessions import SessionWorker
+from suite.sessions import WRITES, SessionWorker
+from suite.site import Site
 
 from scenarios.doctor import DUE, WAITING, make_due
 
@@ -20,7 +24,7 @@ RESCUE = {
                   'at', now(), 'attempt', attempt, 'error', 'Stuck job rescued by JobRescuer') WHERE id = %(id)s"""}
 
 
-@scenario(only(*RESCUE, "oban_no_trigger", "river_no_trigger", because="holders.py covers --table, and the others restart no job"),
+@scenario(only(*RESCUE, "oban_no_trigger", "river_no_trigger", because="other scenarios cover --table, and the others restart no job"),
           ci=["graphile_worker", "pg_boss"])
 def restarted_by_the_queue(site):
     site.supervise()
@@ -29,6 +33,36 @@ def restarted_by_the_queue(site):
     site.sql(RESCUE[site.kind], id=site.ids["job"])
     site.hold("second", "job")
     site.has(checks(site, "fail").get("runs_twice", {}).get("text", ""), f"job {site.ids['job']} again", "doctor names the job")
+
+
+# For tables without a trigger, as SET lists: what a take stores besides the statement of sessions.py, and the due time of a retry.
+NAMING = {"db_scheduler": ("", "execution_time = now()"), "delayed_job": ("", "run_at = now()"),
+          "django_tasks_db": (", worker_ids = worker_ids || to_jsonb(%(me)s::text)", "run_after = now()"),
+          "tasks": (", locked_by = %(me)s, locked_at = now()", "run_at = now()")}
+
+
+@scenario(only(*(f"{kind}_no_trigger" for kind in NAMING), because="a trigger or the queue's own columns show a takeover"),
+          ci=["tasks_no_trigger"])
+def taken_over_without_a_trigger(site):
+    site.supervise()
+    site.add("retried", "job")
+    naming, retry = NAMING[site.kind]
+    first, second = SessionWorker(site), SessionWorker(site)
+    for worker in (first, second):
+        for job in site.ids:
+            worker.write(job, WRITES[site.kind][0] + naming + (f", {retry}" if job == "retried" else ""))
+        noted = f"SELECT count(*) = 2 FROM {site.own('takeovers')} WHERE worker = '{worker.tag}'"
+        until(lambda query=noted: site.db.value(query), "the supervisor's sample")
+    first.jobs, second.jobs = {"job"}, {"job", "retried"}
+    if site.kind == "tasks":
+        site.same(checks(site, "warn")["worker_changed"]["subject"], "2 jobs", "without --due, either may be a retry")
+        site.attach(*WAITING)
+    found = checks(site, "fail")["runs_twice"]
+    site.ok(f"job {site.ids['job']} again" in found["text"] and not found["subject"], "doctor names the job, and not the retry", str(found))
+    site.ql3("status", "--check", codes=(1,))
+    site.has(truth.overview_page(site.outcome.launch), found["fix"], "the web page has the fix")
+    first.die()
+    site.ok("runs_twice" not in checks(site, "fail"), "the finding ends with the earlier worker")
 
 
 @scenario(only("graphile_worker", "pg_boss", because="the other queues keep their timeout in the application"), ci=["pg_boss"])
@@ -62,18 +96,51 @@ def live_job_is_edited(site):
     site.outcome.workers["worker"].kill()
 
 
-@scenario(only("tasks", because="the verdict's way to the queue is the same for every source"),
-          lambda _, mode: "the extension concludes in the transition's transaction" if mode == "supervise" else None, ci=["tasks"])
-def requeue_is_declined(site):
-    site.supervise()
+def decline_requeue(site, *options):
     worker = site.hold("worker", "job")
     application = site.connect()
     application.rows("BEGIN; SELECT FROM tasks FOR UPDATE")
     worker.kill()
     until(lambda: site.admin.value("SELECT count(*) FROM pg_stat_activity WHERE datname = %s AND wait_event_type = 'Lock'", site.database),
           "the transition")
-    application.rows("UPDATE tasks SET status = 'failed'; COMMIT")
-    site.ok(until(lambda: "no record of a requeue" in site.ql3("explain", site.kind, site.ids["job"]), "the result"), "explain has no requeue")
+    application.rows("UPDATE tasks SET status = 'failed' WHERE name = 'job'; COMMIT")
+    site.ok(until(lambda: "no record of a requeue" in site.ql3("explain", site.kind, site.ids["job"], *options), "the result"),
+            "explain has no requeue")
+
+
+SENDS_VERDICTS = (only("tasks", because="the verdict's way to the queue is the same for every source"),
+                  only("watch", because="the extension concludes in the transition's transaction"))
+
+
+@scenario(*SENDS_VERDICTS)
+def requeue_is_declined(site):
+    site.supervise()
+    decline_requeue(site)
+
+
+@scenario(*SENDS_VERDICTS)
+def requeue_is_declined_under_control(site):
+    with contextlib.closing(Site(site.server, site.source, "supervise", template="template1")) as control:
+        dsn = site.outcome.control = control.environment["QL3_DSN"]
+    site.supervise("--control", dsn)
+    site.hold("second", "other").kill()
+    site.await_state("other", "waiting")
+    make_due(site, "1 day")
+    decline_requeue(site, "--dsn", dsn)
+
+
+@scenario(only("tasks", because="a recorded exit is the same for every source"))
+def death_without_a_supervisor(site):
+    supervisor = site.supervise()
+    victim = site.hold("victim", "lost")
+    site.await_renewal(site.hold("survivor", "kept", options=("--presume-dead", "60s")))
+    supervisor.terminate()
+    supervisor.wait(90)
+    victim.kill()
+    until(lambda: "no_watcher" in checks(site, "fail"), "the supervisor's absence")
+    said = site.ql3("doctor", codes=(1,))
+    site.has(said, "1 unchecked job", "doctor names the job that waits for a supervisor")
+    site.has(said, "but recovery is not running", "and promises no recovery")
 
 
 # Moves the waiting jobs to a queue or task that no worker has.

@@ -13,9 +13,10 @@ class Outcome:
         self.sessions = []  # of type SessionWorker
         self.has_odd_worker = False
         self.excused = set()
+        self.control = None  # the value of --control, which all commands but ql3 doctor then read
 
     def launch(self, *words):
-        return self.site.start(PROGRAM, *words)
+        return self.site.start(PROGRAM, *words, **({"QL3_DSN": self.control} if self.control and "doctor" not in words else {}))
 
     def is_supervised(self):
         return any(each.poll() is None for each in self.supervisors)

@@ -97,11 +97,15 @@ def verdicts_fault(world):
     return None
 
 
-def page_requeues(world):
-    web = world.launch("web", "--listen", "127.0.0.1:0")
+def overview_page(launch):
+    web = launch("web", "--listen", "127.0.0.1:0")
     page = Visitor(until(lambda: re.search(r"http://\S+token=\w{64}", web.output()), "the login link")[0]).get("/")[1]
     web.terminate()
-    section = page.partition("<h2>Latest requeues</h2>")[2].partition("<h2>")[0]
+    return page
+
+
+def page_requeues(launch):
+    section = overview_page(launch).partition("<h2>Latest requeues</h2>")[2].partition("<h2>")[0]
     return {html.unescape(name).partition(" ")[2] for name in re.findall(r'<a href="/job[^"]*">([^<]*)</a>', section)}
 
 
@@ -125,7 +129,7 @@ def requeues_fault(world):
     possible = {key for key, job in jobs.items() if job.may_have_returned()}
     logged = {key for key in jobs if re.search(rf"requeued {world.kind} job {re.escape(key)}[ :]", log)}
     told = {key for key, text in explained.items() if "was recovered" in text}
-    listed = page_requeues(world) & set(jobs)
+    listed = page_requeues(world.launch) & set(jobs)
     by_operator = {key for key, text in explained.items() if "by operator" in text}
     claimed = {"the log": logged, "explain": told - {key for key in told if jobs[key].state == "done"}, "the web page": listed}
     for screen, ids in claimed.items():
