@@ -12,10 +12,18 @@ POOL = Path(__file__).parents[1] / "suite/pool_worker.py"
 WRAPPER = (PROGRAM, "--log-level", "debug", "run", "--no-freeze", "--lease", "12s", "--")
 BOTH_SESSIONS = "sessions of the worker's processes: 2"
 FORKS = "pool_worker.py needs the queue's statements"
+FAIL_CLAIMS = """
+    WITH claims AS (DELETE FROM solid_queue_claimed_executions
+                     WHERE process_id IN (SELECT id FROM solid_queue_processes WHERE pid = %(pid)s) RETURNING job_id)
+    INSERT INTO solid_queue_failed_executions (job_id, error, created_at)
+    SELECT job_id, '{"exception_class":"SolidQueue::Processes::ProcessExitError","message":"Process pid=' || %(pid)s
+                   || ' exited unexpectedly. Received unhandled signal 9.","backtrace":null}', localtimestamp FROM claims"""
 
 
 def start_pool(site, children, **environment):
     source = site.source
+    if site.kind == "solid_queue":
+        environment["ON_KILL"] = FAIL_CLAIMS
     take = source.take.replace("SET status = 'running',", "SET status = 'running', pid = %(pid)s,") if has_pid_column(site) else source.take
     pool = site.start(*WRAPPER, sys.executable, POOL, str(children), take, source.name_of,
                       source.finish, kind=Worker, WORKER="pool", QL3_DSN=site.environment["DATABASE_URL"], **environment)
@@ -74,7 +82,12 @@ def subprocess_outlives_named_child(site):
     delegate = int((site.folder / "delegate").read_text())
     until(lambda: site.incarnation(pool, f"{named} = ANY (children)"), "the wrapper to see the child")
     send([named], signal.SIGKILL)
-    until(lambda: site.listed("job", "incarnation_state") == ("child_missing",), "the source to doubt the job")
+    if site.kind == "solid_queue":
+        site.await_state("job", "failed")
+        until(lambda: site.incarnation(pool, f"{named} <> ALL (children)"), "the wrapper to miss the child")
+        site.same((site.state("job"), site.listed("job", "incarnation_state")), ("failed", None), "Solid Queue's failure stands")
+    else:
+        until(lambda: site.listed("job", "incarnation_state") == ("child_missing",), "the source to doubt the job")
     site.same(len(site.starts("job")), 1, "the job is not requeued while the subprocess lives")
     send([delegate], signal.SIGKILL)
     site.ok(until(lambda: len(site.starts("job")) == 2, "the job to run again"), "but once that has ended too")
@@ -123,14 +136,15 @@ def limit_of_pools_is_stated(site):
     site.has(site.ql3("status"), f"{site.incarnation(pool, 'host')}: runs child processes", "status names the worker")
 
 
-# A resolver that forks, as Erlang's does, and two copies of a tool that each have a connection to another service.
+# A resolver that forks, as Erlang's does, and two copies of git that each read from another service.
 HELPERS = """
 import os, socket, subprocess, sys
 service = socket.create_server(("127.0.0.1", 0))
+service.set_inheritable(True)
 subprocess.Popen(["sh", "-c", "(sleep 600; :) & wait"])
 for _ in range(2):
     connection = socket.create_connection(service.getsockname())
-    subprocess.Popen(["sleep", "600"], pass_fds=[connection.fileno()])
+    subprocess.Popen(["git", "hash-object", "--stdin"], stdin=connection)
 os.execv(sys.executable, [sys.executable, *sys.argv[1:]])
 """
 

@@ -2,7 +2,8 @@
 
 A job's file gets "WORKER/PID". With $RECYCLE, the pool does everything that resembles a death without being one: idle children
 exit, and a job closes its connection and runs a subprocess that has a connection of its own. With $DELEGATE, a job
-runs in a subprocess, whose PID is in the file "delegate".
+runs in a subprocess, whose PID is in the file "delegate". With $ON_KILL, the parent checks its children once a second, as
+Solid Queue's supervisor does, and runs that statement for each killed one.
 """
 
 import contextlib
@@ -17,6 +18,7 @@ children, take, name_of, finish = sys.argv[1:]
 NAME = os.environ.get("NAMED") and os.environ["QL3_WORKER"]
 HOST = "another-host"  # so that the supervisor cannot look for the process itself
 RECYCLES = "RECYCLE" in os.environ
+ON_KILL = os.environ.get("ON_KILL")
 channels = {}
 
 
@@ -83,5 +85,12 @@ def spawn():
 for _ in range(int(children)):
     spawn()
 while True:
-    channels.pop(os.wait()[0]).close()
+    ended, status = os.waitpid(-1, os.WNOHANG if ON_KILL else 0)
+    if not ended:
+        time.sleep(1)
+        continue
+    if ON_KILL and status:
+        with contextlib.closing(connect()) as session:
+            session.cursor().execute(ON_KILL, {"pid": ended})
+    channels.pop(ended).close()
     spawn()
