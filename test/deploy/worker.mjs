@@ -13,4 +13,7 @@ async function job(payload) {
   for (; !existsSync(`${path}.finish`); await setTimeout(200)) appendFileSync(path, `${name}\n`);
 }
 
+// graphile-worker waits for its job until it is killed. Other workers abandon theirs.
+process.once("SIGTERM", () => existsSync("/srv/jobs/exit-at-once") && process.exit());
+
 await run({ connectionString: process.env.DATABASE_URL, concurrency: 1, taskList: { job } });
