@@ -34,9 +34,8 @@ NEW.locked_by::pg_catalog.text
 -- Define: queue:job
 job.task_id::text
 
--- Define: first_take
-PERFORM @home@.@prefix@_note_queue(NEW) WHERE @reparse@;
-      @note_taker@
+-- Define: noted_queue
+(SELECT identifier::text FROM @schema@._private_tasks WHERE id = t.name::integer)
 
 -- Define: prepare
     IF @note_is_due@ THEN
@@ -249,8 +248,6 @@ BEGIN
     CREATE VIEW @schema@.ql3_workers AS SELECT * FROM @home@.ql3_workers;
   END IF;
 END $$;
-
--- Include: queue-takes
 
 -- Include: record
 

@@ -62,6 +62,9 @@ j.attempted_by[1]::text
 -- Define: start_time
 j.attempted_at AT TIME ZONE 'UTC'
 
+-- Define: queue:job
+job.queue::text
+
 -- Define: job_variables
   queue constant text := 'default';  -- for a table without this column
   utc_now constant timestamp := now() AT TIME ZONE 'UTC';

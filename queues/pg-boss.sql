@@ -119,6 +119,9 @@ SELECT j.id,
                       AND (SELECT state = 'active' FROM @table@
                             WHERE name = twin.queue AND id = j.id))
 
+-- Define: queue:job
+job.name::text
+
 -- Define: job_variables
   -- These stand in for columns that only some releases have.
   heartbeat_on constant timestamptz := NULL;

@@ -109,6 +109,9 @@ SELECT j.id::bigint,
   LEFT JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = a.incarnation
  WHERE j.status = 'doing'
 
+-- Define: queue:job
+job.queue_name::text
+
 -- Define: job_variables
   queue_name constant text := 'default';  -- for a table without this column
   abort_requested constant boolean := false;  -- likewise

@@ -63,6 +63,9 @@ j.attempted_by[cardinality(j.attempted_by)]::text
 -- Define: start_time
 j.attempted_at
 
+-- Define: queue:job
+job.queue::text
+
 -- Define: job_variables
   queue constant text := 'default';  -- for a table without this column
   channel constant text := (parse_ident('@schema@.river_job'))[1] || '.river_insert';

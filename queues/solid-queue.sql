@@ -153,6 +153,9 @@ INSERT INTO @home@.@records@ (claim_id, listed_at, claimed_at)
 SELECT id, clock.now, date_part('epoch', created_at) FROM @table@, clock_timestamp() AS clock (now)
     ON CONFLICT DO NOTHING;
 
+-- Define: queue:job
+(SELECT queue_name::text FROM @schema@.solid_queue_jobs WHERE id = job.job_id AND NOT @is_serializable@)
+
 -- Define: job_variables
   claim record;
   job record;

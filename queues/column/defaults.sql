@@ -72,3 +72,6 @@ NULL
 
 -- Only a trigger can refuse a write.
 -- Define: fence_holders
+
+-- Define: sample_takes
+PERFORM @home@.@prefix@_sample_takes();

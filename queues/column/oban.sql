@@ -7,3 +7,9 @@
 
 -- Define: started_at
 @start_time@
+
+-- Define: queue:
+queue::text
+
+-- Define: running:j
+@is_running@

@@ -73,3 +73,13 @@ jsonb_build_object('others_fail', (@settings@::jsonb ->> 'on_death' = 'fail') IS
 -- A relation with the source's row for the job whose ID is the first argument, and perhaps others.
 -- Define: wanted_job
 @source@
+
+-- For queue-takes.sql: the name under which `waiting` of queues/inspect lists the queue of the note t,
+-- and whether the table has room for notes. A preset defines queue:job, the name to note for `job`.
+-- Define: noted_queue
+t.name
+
+-- Define: takes_fit
+pg_relation_size('@home@.@prefix@_queue_takes') < 64 * 1024 * 1024
+
+-- Define: sample_takes

@@ -1,5 +1,5 @@
--- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
--- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
+-- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE @home@.@prefix@_incarnations
@@ -21,6 +21,11 @@ CREATE TABLE IF NOT EXISTS @home@.@prefix@_stops (
 );
 -- The job has overrun --max-runtime before, and does not run again.
 ALTER TABLE @home@.@prefix@_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
+-- A stop by --restart-stalled has no job either.
+ALTER TABLE @home@.@prefix@_stops
+  ADD COLUMN IF NOT EXISTS stalled_queue text,
+  ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
+  ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
 CREATE INDEX IF NOT EXISTS @prefix@_stops_incarnation ON @home@.@prefix@_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_stops;
@@ -44,9 +49,16 @@ BEGIN
    WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
+-- Include: stalls
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
-CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_stop(tag text, stopping boolean)
+--
+-- A wrapper that passes idle_for can also get a stalled queue's name, with NULL for `overran`. That
+-- row has no grace period while the worker is only a suspect.
+DROP FUNCTION IF EXISTS @home@.@prefix@_incarnation_stop(text, boolean);
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_stop(
+  tag text, stopping boolean, idle_for interval DEFAULT NULL)
 RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
 DECLARE
@@ -75,6 +87,11 @@ BEGIN
        WHERE request = stop.request;
     END IF;
   END LOOP;
+
+  IF @stall_limit@ IS NOT NULL AND idle_for IS NOT NULL AND NOT stopping THEN
+    RETURN QUERY SELECT its_queue, CASE WHEN must_stop THEN 25000::bigint END, NULL::boolean
+                   FROM @home@.@prefix@_judge_suspect(me.id, idle_for) WHERE its_queue IS NOT NULL;
+  END IF;
 
   -- One worker can serve several queues. Its jobs in this one are not at fault either.
   IF stopping AND NOT EXISTS (SELECT FROM @home@.@prefix@_stops
@@ -264,10 +281,19 @@ END $$;
 CREATE OR REPLACE FUNCTION @home@.@prefix@_requeue_stop(call jsonb) RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  IF call ? 'time_stalls' THEN
+    RETURN @home@.@prefix@_time_stalls();
+  END IF;
   CASE call ->> 'action'
     WHEN 'overdue' THEN
       PERFORM @home@.@prefix@_prune();  -- supervisors ask this every few seconds
-      RETURN @home@.@prefix@_stop_overdue();
+      IF random() < 0.01 THEN
+        PERFORM @home@.@prefix@_prune_takes();
+      END IF;
+      -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
+      RETURN @home@.@prefix@_stop_overdue()
+             || CASE WHEN @stall_limit@ IS NOT NULL AND call ? 'audits_restarts'
+                     THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', @home@.@prefix@_stop_progress((call ->> 'request')::uuid));
     WHEN 'check', 'request', 'automatic' THEN

@@ -9,6 +9,10 @@ SELECT * FROM (SELECT queue::text, count(*), min(scheduled_at) AT TIME ZONE 'UTC
                                LATERAL (SELECT FROM @optional:oban_producers@ AS p
                                          WHERE queue = j.queue AND meta ->> 'paused' = 'true') AS paused)
 
+-- Oban Pro has limits across nodes.
+-- Section: hidden_limits
+SELECT DISTINCT queue::text FROM @table@ WHERE state = 'executing'
+
 -- Section: taken
 EXISTS (SELECT FROM @table@
          WHERE state IN ('executing', 'completed', 'available', 'retryable', 'scheduled',

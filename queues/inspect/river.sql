@@ -7,6 +7,10 @@ SELECT * FROM (SELECT queue::text, count(*), min(scheduled_at) FROM @table@
                                LATERAL (SELECT FROM @optional:river_queue@ AS q
                                          WHERE name = j.queue AND paused_at IS NOT NULL) AS paused)
 
+-- River Pro has limits across clients.
+-- Section: hidden_limits
+SELECT DISTINCT queue::text FROM @table@ WHERE state = 'running'
+
 -- Section: taken
 EXISTS (SELECT FROM @table@
          WHERE state IN ('running', 'available', 'retryable', 'scheduled') AND queue @of_queue@

@@ -18,6 +18,10 @@ OR (SELECT greatest(@home@.@prefix@_latest_take(),
                     CASE WHEN @deletes_finished@ THEN @home@.@prefix@_latest_deletion() END)
       FROM pg_database LIMIT 1) > @since@
 
+-- The notes of --restart-stalled miss short jobs.
+-- Section: unnamed_take
+@any_take@
+
 -- Workers without a tag whose jobs are gone. If no wrapper was running when a job ended, there is
 -- such a worker, even if none of its jobs was seen. The statistics can be a minute late.
 -- Section: former_workers

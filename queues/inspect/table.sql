@@ -7,7 +7,10 @@
 CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype
      THEN (@due@)::timestamp AT TIME ZONE (
             SELECT coalesce((SELECT time_zone FROM @home@.@records@ WHERE time_zone IS NOT NULL LIMIT 1),
-                            @home@.@prefix@_login_time_zone(), current_setting('TimeZone')))
+                            (SELECT time_zone FROM @optional_queue_takes@ AS t
+                              ORDER BY taken_at DESC LIMIT 1),
+                            @home@.@prefix@_login_time_zone(), current_setting('TimeZone'))
+              FROM (SELECT NULL::text AS time_zone, NULL::timestamptz AS taken_at) AS none)
      ELSE (@due@)::timestamptz END
 
 -- The queue's own worker, start time and last heartbeat.
@@ -18,6 +21,10 @@ NULL::text, NULL::timestamptz, NULL::timestamptz
 SELECT name, count(*), min(due)
   FROM (SELECT @queue:@, @due_at@ FROM @table@ WHERE @is_waiting@ AND @due_at@ <= now()) AS j (name, due)
  GROUP BY name
+
+-- The application's fetch may limit the running jobs.
+-- Section: hidden_limits
+SELECT DISTINCT @queue:@ FROM @table@ WHERE @running:@
 
 -- Define: any_take
 @noted_take@

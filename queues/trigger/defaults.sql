@@ -47,7 +47,12 @@ worker[3] OPERATOR(pg_catalog.||) ':' OPERATOR(pg_catalog.||) worker[4]
 PERFORM @home@.@prefix@_note_taker(worker[2], CASE WHEN @reparse@ THEN @taker_name@ END);
 
 -- Define: first_take
-@note_taker@
+PERFORM @home@.@prefix@_note_queue(NEW, worker[2]) WHERE @reparse@;
+      @note_taker@
+
+-- Whether a later take is noted like the first.
+-- Define: notes_again
+@stall_limit@ IS NOT NULL AND @note_is_due@
 
 -- Define: note_is_due
 (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)

@@ -147,7 +147,7 @@ BEGIN
     setting := pg_catalog.current_setting('@cache@', true);
     worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
     IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
-       IS NOT TRUE THEN
+       IS NOT TRUE OR @notes_again@ THEN
       worker := @home@.@prefix@_worker();
       @first_take@
     END IF;

@@ -142,6 +142,4 @@ BEGIN
   RETURN @home@.@prefix@_scan_is_cheap();
 END $$;
 
--- Include: queue-takes
-
 -- Include: record

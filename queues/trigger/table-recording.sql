@@ -44,6 +44,9 @@ true
 -- A session's first write need not take a job.
 -- Define: first_take
 
+-- Define: notes_again
+false
+
 -- A web process may insert a running row for another process to execute.
 -- Define: prepare
     writer := coalesce(worker[2], '');
@@ -66,7 +69,7 @@ true
       ELSIF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@ THEN
         IF change OPERATOR(pg_catalog.=) 'taken' THEN
           PERFORM @home@.@prefix@_note_take(writer, TG_ARGV[0], OLD, NEW) WHERE @reparse@;
-          PERFORM @home@.@prefix@_note_queue(NEW) WHERE @has_queue@ AND @reparse@;
+          PERFORM @home@.@prefix@_note_queue(NEW, writer) WHERE @reparse@;
         END IF;
         @note_taker@
       END IF;

@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: cb763c7a75a6836a
+-- Scripts: 29616ed514588f4d
 
 CREATE SCHEMA ql3;
 
@@ -926,7 +926,7 @@ CREATE FUNCTION ql3.ql3_stop_overdue(kind text) RETURNS json
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_stop_overdue';
 
-COMMENT ON FUNCTION ql3.ql3_stop_overdue(kind text) IS 'Requests at most one stop for a job that has overrun the --max-runtime of its kind, and audits it. Returns NULL if no stop is due or the kind is paused.';
+COMMENT ON FUNCTION ql3.ql3_stop_overdue(kind text) IS 'Requests at most one stop for a job that has overrun the --max-runtime of its kind, and audits it. Returns NULL if no stop is due or the kind is paused. With --restart-stalled it also checks for stalls, and then the key result is watching or restarted.';
 
 CREATE FUNCTION ql3.ql3_stop_progress(kind text, request uuid) RETURNS json
     LANGUAGE c

@@ -169,12 +169,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -234,12 +234,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -292,10 +292,10 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = 'public.river_job'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           AND NOT starts_with(object.name, 'ql3_river') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
-    ELSIF object.place <> target AND object.name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[]) THEN
+    ELSIF object.place <> target AND object.name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in}'::name[]) THEN
       BEGIN
         EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
       EXCEPTION WHEN duplicate_table OR duplicate_function OR duplicate_object THEN
@@ -310,7 +310,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[])
+     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           OR n.nspname = (parse_ident('public.river_job'))[1]::name AND c.relname = 'ql3_river');
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -1276,8 +1276,11 @@ BEGIN
     setting := pg_catalog.current_setting('ql3_preset.worker_0', true);
     worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
     IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
-       IS NOT TRUE THEN
+       IS NOT TRUE OR NULL::interval IS NOT NULL AND (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+         pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8) THEN
       worker := ql3_queue_river.ql3_river_worker();
+      PERFORM ql3_queue_river.ql3_river_note_queue(NEW, worker[2]) WHERE 'public.river_job'::pg_catalog.regclass IS NOT NULL
+        AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL;
       PERFORM ql3_queue_river.ql3_river_note_taker(worker[2], CASE WHEN 'public.river_job'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN NEW.attempted_by[pg_catalog.cardinality(NEW.attempted_by)]::pg_catalog.text END);
     END IF;
@@ -1407,7 +1410,7 @@ BEGIN
       ),
       (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_river'::name, wanted,
                      jobs.owner::regrole)
-         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
+         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
@@ -2196,8 +2199,8 @@ SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
   FROM ql3_queue_river.ql3_river_running_jobs(ql3_queue_river.ql3_river_intact_when_planned())
  WHERE (SELECT ql3_queue_river.ql3_river_intact(false));
 
--- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
--- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
+-- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE ql3_queue_river.ql3_river_incarnations
@@ -2219,6 +2222,11 @@ CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_stops (
 );
 -- The job has overrun --max-runtime before, and does not run again.
 ALTER TABLE ql3_queue_river.ql3_river_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
+-- A stop by --restart-stalled has no job either.
+ALTER TABLE ql3_queue_river.ql3_river_stops
+  ADD COLUMN IF NOT EXISTS stalled_queue text,
+  ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
+  ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
 CREATE INDEX IF NOT EXISTS ql3_river_stops_incarnation ON ql3_queue_river.ql3_river_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_stops;
@@ -2242,9 +2250,281 @@ BEGIN
    WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
+-- --restart-stalled. Supervisors time each queue whose due jobs are not taken, and name the workers
+-- that serve it as suspects. A suspect's wrapper times how long its worker has been idle in all
+-- queues of the database. When both times have passed, the wrapper gets a stop; see stops.sql.
+--
+-- A stall is timed from when it was first seen. The age of its jobs would also count the time of a
+-- pause, a concurrency limit or an outage that has just ended.
+
+-- When each worker last took a job of each named queue or task, for "ql3 doctor" and
+-- --restart-stalled. A finished job may leave no other trace. Recovery never reads this table. It is
+-- logged, because a crash of the server is what makes many workers stop fetching.
+CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_queue_takes (
+  name       text,
+  worker     text COLLATE "C",  -- an incarnation, or empty for all unwrapped workers
+  taken_at   timestamptz NOT NULL,
+  time_zone  text,              -- with a trigger: that of the worker's session
+  started_at timestamptz,       -- without one: the start in the job's row
+  PRIMARY KEY (worker, name)
+);
+
+-- The notes are void if the names now come from another column.
+DO $$
+DECLARE
+  origin constant text := md5($origin$job.queue::text$origin$);
+  notes constant regclass := 'ql3_queue_river.ql3_river_queue_takes';
+BEGIN
+  IF obj_description(notes, 'pg_class') IS DISTINCT FROM origin THEN
+    DELETE FROM ql3_queue_river.ql3_river_queue_takes;
+    EXECUTE format('COMMENT ON TABLE %s IS %L', notes, origin);
+  END IF;
+END $$;
+
+-- Fills the table of queue-takes.sql. A session calls this for at most one take in 2 s. It writes
+-- once in 30 s for each queue, or ten times within --restart-stalled if that is more often. No failure
+-- here affects the job's record.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_note_queue(job record, its_worker text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
+DECLARE
+  period constant text := floor(date_part('epoch', statement_timestamp())
+                                / least(30, date_part('epoch', NULL::interval) / 10)) || ':';
+  marks text := current_setting('ql3_preset.worker_0_queues', true);
+  its_name text;
+  mark text;
+BEGIN
+  its_name := job.queue::text;
+  mark := hashtext(coalesce(its_worker, '') || its_name) || ':';
+  IF starts_with(marks, period) IS NOT TRUE THEN
+    marks := period;
+  END IF;
+  IF strpos(marks, ':' || mark) = 0 AND pg_relation_size('ql3_queue_river.ql3_river_queue_takes') < 64 * 1024 * 1024 THEN
+    INSERT INTO ql3_queue_river.ql3_river_queue_takes
+    VALUES (its_name, coalesce(its_worker, ''), statement_timestamp(), current_setting('TimeZone'))
+        ON CONFLICT (worker, name) DO UPDATE SET taken_at = excluded.taken_at;
+    PERFORM set_config('ql3_preset.worker_0_queues', marks || mark, false);
+  END IF;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  NULL;
+END $$;
+
+-- Keeps the notes of known workers, and for a week the latest note of each queue.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_prune_takes() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  DELETE FROM ql3_queue_river.ql3_river_queue_takes
+   WHERE ctid = ANY (ARRAY(
+           SELECT ctid FROM ql3_queue_river.ql3_river_queue_takes
+            WHERE taken_at < now() - interval '2 hours'
+              AND worker NOT IN (SELECT id FROM ql3_queue_river.ql3_river_incarnations)
+              AND (taken_at < now() - interval '7 days' OR (name, taken_at) NOT IN (
+                     SELECT name, max(taken_at) FROM ql3_queue_river.ql3_river_queue_takes GROUP BY name))
+              FOR UPDATE SKIP LOCKED));
+END $$;
+
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_river.ql3_river_stalls (
+  queue    text PRIMARY KEY,
+  jobs     bigint NOT NULL,
+  due      timestamptz NOT NULL,  -- of the oldest one
+  taken_at timestamptz NOT NULL,  -- the latest noted take
+  suspects text[] NOT NULL,
+  lockers  text[] NOT NULL,       -- transactions that may be locking its jobs
+  since    timestamptz NOT NULL,
+  seen_at  timestamptz NOT NULL
+);
+
+-- As for the queries of queues/inspect, a missing table becomes one without rows or columns.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_table_or_none(name text) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class
+   WHERE oid = to_regclass(name) AND relkind IN ('r', 'p') AND pg_get_userbyid(relowner) = current_user;
+  RETURN CASE WHEN FOUND THEN name ELSE '(SELECT WHERE false)' END;
+END $$;
+
+-- The queues with due jobs that no pause or limit can be holding back.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_due_queues()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp
+SET jit = off SET row_security = off SET lock_timeout = '100ms' AS $$
+DECLARE
+  hidden_pause boolean;
+  limited pg_catalog.text[];
+BEGIN
+  PERFORM ql3_queue_river.ql3_river_intact(false);
+  EXECUTE $inspect$SELECT (SELECT NULL)$inspect$ INTO hidden_pause;
+  EXECUTE $inspect$SELECT pg_catalog.array_agg(name) FROM (SELECT DISTINCT queue::text FROM public.river_job WHERE state = 'running'
+) AS l (name)$inspect$
+     INTO limited;
+  FOR queue, jobs, due IN EXECUTE $inspect$SELECT * FROM (SELECT queue::text, count(*), min(scheduled_at) FROM public.river_job
+                WHERE state IN ('available', 'retryable', 'scheduled') AND scheduled_at <= now()
+                GROUP BY queue OFFSET 0) AS j
+ WHERE NOT EXISTS (SELECT FROM (SELECT NULL::text AS name, NULL::timestamptz AS paused_at) AS none,
+                               LATERAL (SELECT FROM $inspect$ || ql3_queue_river.ql3_river_table_or_none('public.river_queue') || $inspect$ AS q
+                                         WHERE name = j.queue AND paused_at IS NOT NULL) AS paused)
+$inspect$ LOOP
+    IF hidden_pause IS NULL AND due IS NOT NULL AND (queue = ANY (limited)) IS NOT TRUE THEN
+      RETURN NEXT;
+    END IF;
+  END LOOP;
+EXCEPTION WHEN lock_not_available THEN
+  NULL;  -- During a migration, no worker can fetch.
+END $$;
+
+-- The incarnations that may be running a job. NULL stands for a worker that is not known, and that
+-- can be any of them, for example on a second connection without the tag.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_busy_workers() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT DISTINCT nullif(held.worker, '') COLLATE "default"
+    FROM (SELECT id::text, incarnation FROM ql3_queue_river.ql3_river_source) AS attempt (judged_id, holder),
+         unnest(ARRAY[attempt.holder] || attempt.holder) AS held (worker);
+END $$;
+
+-- The due queues that a live worker without a job has served. Only a take shows that: a wrapped web
+-- process, or a worker of other queues, is rightly idle.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_neglected()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz, taken_at timestamptz, suspects text[])
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT w.queue, w.jobs, w.due, max(t.taken_at),
+         array_agg(i.id COLLATE "default" ORDER BY i.id) FILTER (WHERE i.id IS NOT NULL)
+    FROM ql3_queue_river.ql3_river_due_queues() AS w
+    JOIN ql3_queue_river.ql3_river_queue_takes AS t ON w.queue = t.name
+    LEFT JOIN ql3_queue_river.ql3_river_incarnations AS i
+           ON i.id = t.worker AND i.ended_at IS NULL AND i.renewed_at + i.lease > now()
+          AND (i.shutdown_until > now()) IS NOT TRUE
+          AND i.id NOT IN (SELECT ql3_queue_river.ql3_river_busy_workers())
+   WHERE pg_relation_size('ql3_queue_river.ql3_river_queue_takes') < 64 * 1024 * 1024
+   GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
+END $$;
+
+-- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_time_stalls() RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  began constant timestamptz := clock_timestamp();
+  reply jsonb;
+BEGIN
+  IF pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                               'ql3_queue_river.ql3_river_stalls'::regclass::oid::integer) THEN
+    
+    -- A transaction that keeps a lock from one check to the next, such as CREATE INDEX or a bulk
+    -- update, can keep healthy workers from fetching.
+    WITH seen AS (
+      INSERT INTO ql3_queue_river.ql3_river_stalls AS s
+      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
+                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+                         AND relation IN (SELECT 'public.river_job'::regclass
+                                          UNION SELECT relid FROM pg_partition_tree('public.river_job'))),
+             began, began
+        FROM ql3_queue_river.ql3_river_neglected()
+          ON CONFLICT (queue) DO UPDATE
+         SET jobs = excluded.jobs, due = excluded.due, taken_at = excluded.taken_at,
+             suspects = excluded.suspects, lockers = excluded.lockers, seen_at = began,
+             since = CASE WHEN (s.due, s.taken_at) = (excluded.due, excluded.taken_at)
+                           AND s.jobs <= excluded.jobs AND s.suspects @> excluded.suspects
+                           AND NOT s.lockers && excluded.lockers AND s.seen_at > began - interval '1 min'
+                          THEN s.since ELSE began END
+      RETURNING queue)
+    DELETE FROM ql3_queue_river.ql3_river_stalls WHERE queue NOT IN (SELECT queue FROM seen);
+
+    UPDATE ql3_queue_river.ql3_river_stops AS s SET reported_at = began
+      FROM ql3_queue_river.ql3_river_incarnations AS i
+     WHERE i.id = s.incarnation AND s.request = (
+             SELECT request FROM ql3_queue_river.ql3_river_stops
+               JOIN ql3_queue_river.ql3_river_incarnations ON id = incarnation
+              WHERE stalled_queue IS NOT NULL AND reported_at IS NULL
+                AND coalesce(ended_at, presumed_at) IS NOT NULL LIMIT 1)
+    RETURNING jsonb_build_object('result', 'restarted', 'request', s.request, 'worker', i.id,
+                                 'host', i.host, 'pid', i.pid, 'queue', s.stalled_queue) INTO reply;
+  END IF;
+  -- Counting a long backlog must not keep a backend busy.
+  RETURN coalesce(reply, jsonb_build_object(
+    'result', 'watching', 'again_ms', (20000 * date_part('epoch', clock_timestamp() - began))::bigint));
+END $$;
+
+-- The restarts after which no new worker has taken a job, or whose oldest job still waits. The second
+-- case is a row that matches --waiting but is never fetched, and must not restart workers forever.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_vain_restarts()
+RETURNS TABLE (queue text, stopped_at timestamptz, has_successor boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY
+  SELECT r.stalled_queue, r.accepted_at, successor.is_there
+    FROM ql3_queue_river.ql3_river_stops AS r,
+         LATERAL (SELECT EXISTS (SELECT FROM ql3_queue_river.ql3_river_queue_takes AS t
+                                   JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = t.worker
+                                  WHERE i.started_at > r.accepted_at)) AS successor (is_there)
+   WHERE r.stalled_queue IS NOT NULL
+     AND (NOT successor.is_there OR EXISTS (SELECT FROM ql3_queue_river.ql3_river_stalls AS s
+                                             WHERE s.queue = r.stalled_queue AND s.due <= r.stalled_due));
+END $$;
+
+-- For a suspect's wrapper: the milliseconds since its worker last took a job here, 0 if it may have
+-- one, and NULL if it never had one. A transaction that has written may be a fetch, and its commit
+-- must not fall between the two statements unseen.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_idle(tag text) RETURNS bigint
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me constant text := tag || '/' || session_user::text;
+BEGIN
+  PERFORM FROM pg_stat_activity AS a
+   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
+     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
+                   SELECT 'public.river_job'::regclass UNION SELECT relid FROM pg_partition_tree('public.river_job')));
+  RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT ql3_queue_river.ql3_river_busy_workers())
+              THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
+                      FROM ql3_queue_river.ql3_river_queue_takes WHERE worker = me)
+              ELSE 0 END;
+END $$;
+
+-- The queue in which a worker is a suspect, if any, and whether it must now stop. Its wrapper learns
+-- of the suspicion up to two renewals late, and so may have timed that much less.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_judge_suspect(
+  suspect text, idle_for interval, OUT its_queue text, OUT must_stop boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  cutoff constant timestamptz := clock_timestamp() - NULL::interval;
+  stall record;
+BEGIN
+  -- The wrapper did not get the reply, and the worker may have taken a job since.
+  DELETE FROM ql3_queue_river.ql3_river_stops WHERE incarnation = suspect AND stalled_queue IS NOT NULL;
+  SELECT * INTO stall FROM ql3_queue_river.ql3_river_stalls AS s
+   WHERE suspect = ANY (suspects) AND since < seen_at AND seen_at > clock_timestamp() - interval '1 min'
+     AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_vain_restarts() AS r
+                      WHERE r.queue = s.queue OR NOT r.has_successor)
+   ORDER BY since LIMIT 1;
+  its_queue := stall.queue;
+  -- A worker needs time to reconnect after an outage. One that takes other jobs has only preferred
+  -- another queue. No supervisor checks while recovery is paused.
+  must_stop := FOUND AND stall.since < cutoff AND stall.seen_at > clock_timestamp() - interval '5 s'
+    AND idle_for > NULL::interval - least(NULL::interval / 2, '10 s')
+    AND (SELECT steady_since FROM ql3_queue_river.ql3_river_incarnations WHERE id = suspect) < cutoff
+    AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_queue_takes AS t
+                     WHERE (worker = suspect OR stall.queue = t.name) AND taken_at > cutoff);
+  IF must_stop THEN
+    -- Of several suspects, only one deletes the stall, at every isolation level. All stalls are then
+    -- timed again.
+    WITH ended AS (DELETE FROM ql3_queue_river.ql3_river_stalls RETURNING queue, since)
+    INSERT INTO ql3_queue_river.ql3_river_stops (incarnation, accepted_at, stalled_queue, stalled_due)
+    SELECT suspect, clock_timestamp(), stall.queue, stall.due FROM ended
+     WHERE (queue, since) = (stall.queue, stall.since);
+    must_stop := FOUND;
+  END IF;
+END $$;
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
-CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_stop(tag text, stopping boolean)
+--
+-- A wrapper that passes idle_for can also get a stalled queue's name, with NULL for `overran`. That
+-- row has no grace period while the worker is only a suspect.
+DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_incarnation_stop(text, boolean);
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_stop(
+  tag text, stopping boolean, idle_for interval DEFAULT NULL)
 RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
 DECLARE
@@ -2273,6 +2553,11 @@ BEGIN
        WHERE request = stop.request;
     END IF;
   END LOOP;
+
+  IF NULL::interval IS NOT NULL AND idle_for IS NOT NULL AND NOT stopping THEN
+    RETURN QUERY SELECT its_queue, CASE WHEN must_stop THEN 25000::bigint END, NULL::boolean
+                   FROM ql3_queue_river.ql3_river_judge_suspect(me.id, idle_for) WHERE its_queue IS NOT NULL;
+  END IF;
 
   -- One worker can serve several queues. Its jobs in this one are not at fault either.
   IF stopping AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops
@@ -2462,10 +2747,19 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_requeue_stop(call jsonb) RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  IF call ? 'time_stalls' THEN
+    RETURN ql3_queue_river.ql3_river_time_stalls();
+  END IF;
   CASE call ->> 'action'
     WHEN 'overdue' THEN
       PERFORM ql3_queue_river.ql3_river_prune();  -- supervisors ask this every few seconds
-      RETURN ql3_queue_river.ql3_river_stop_overdue();
+      IF random() < 0.01 THEN
+        PERFORM ql3_queue_river.ql3_river_prune_takes();
+      END IF;
+      -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
+      RETURN ql3_queue_river.ql3_river_stop_overdue()
+             || CASE WHEN NULL::interval IS NOT NULL AND call ? 'audits_restarts'
+                     THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', ql3_queue_river.ql3_river_stop_progress((call ->> 'request')::uuid));
     WHEN 'check', 'request', 'automatic' THEN
@@ -2703,12 +2997,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -2723,7 +3017,7 @@ BEGIN
      ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
               array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
           ) AS own
-    WHERE type = 'TABLE' AND place = 'ql3_queue_river'::name AND name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[]);
+    WHERE type = 'TABLE' AND place = 'ql3_queue_river'::name AND name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in}'::name[]);
 END $$;
 
 -- On a subscriber, ql3's tables have rows of their own, from the setup or from an earlier time as
@@ -2813,12 +3107,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_note_outcome, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_pulse, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_taken, ql3_river_takers, ql3_river_truncated, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -2833,7 +3127,7 @@ BEGIN
      ORDER BY o.name <> 'ql3_river', o.name <> 'ql3_river_alias_rows',
               array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
   LOOP
-    IF object.name = ANY ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_tag_in}'::name[])
+    IF object.name = ANY ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in}'::name[])
        OR object.place <> 'ql3_queue_river'::name AND (
             object.place <> (parse_ident('public.river_job'))[1]::name OR object.type = 'TABLE'
             OR starts_with(object.name, 'ql3_river_')

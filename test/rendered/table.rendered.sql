@@ -177,12 +177,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -242,12 +242,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -300,10 +300,10 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = '"public"."jobs"'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
           AND NOT starts_with(object.name, 'ql3_jobs') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
-    ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) THEN
+    ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) THEN
       BEGIN
         EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
       EXCEPTION WHEN duplicate_table OR duplicate_function OR duplicate_object THEN
@@ -318,7 +318,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
           OR n.nspname = 'public'::name AND c.relname = '');
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -1430,37 +1430,6 @@ BEGIN
   RETURN ql3_queue_jobs.ql3_jobs_scan_is_cheap();
 END $$;
 
--- When a job of each named queue or task was last taken, for "ql3 doctor". A finished job may leave
--- no other trace. Recovery never reads this table.
-CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_queue_takes (
-  name     text PRIMARY KEY,
-  taken_at timestamptz NOT NULL
-);
-DELETE FROM ql3_queue_jobs.ql3_jobs_queue_takes;  -- the names may now come from another column
-
--- A session calls this for one take in 2 s, and writes once in 30 s for each queue. No failure
--- here affects the job's record.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_queue(job record) RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
-DECLARE
-  period constant text := floor(date_part('epoch', statement_timestamp()) / 30) || ':';
-  marks text := current_setting('ql3_preset.worker_0_queues', true);
-  its_name text;
-BEGIN
-  its_name := ''::pg_catalog.text;
-  IF starts_with(marks, period) IS NOT TRUE THEN
-    marks := period;
-  END IF;
-  IF strpos(marks, ':' || hashtext(its_name) || ':') = 0
-     AND pg_relation_size('ql3_queue_jobs.ql3_jobs_queue_takes') < 8 * 1024 * 1024 THEN
-    INSERT INTO ql3_queue_jobs.ql3_jobs_queue_takes VALUES (its_name, statement_timestamp())
-        ON CONFLICT (name) DO UPDATE SET taken_at = excluded.taken_at;
-    PERFORM set_config('ql3_preset.worker_0_queues', marks || hashtext(its_name) || ':', false);
-  END IF;
-EXCEPTION WHEN OTHERS OR assert_failure THEN
-  NULL;
-END $$;
-
 -- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
 -- costs less than a write at the end of every job. A larger table is scanned less often. Nested
 -- loops are disabled because they take quadratic time when the statistics show too few running jobs.
@@ -1937,7 +1906,7 @@ BEGIN
     setting := pg_catalog.current_setting('ql3_preset.worker_0', true);
     worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
     IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
-       IS NOT TRUE THEN
+       IS NOT TRUE OR false THEN
       worker := ql3_queue_jobs.ql3_jobs_worker();
       
     END IF;
@@ -1971,7 +1940,7 @@ BEGIN
         IF change OPERATOR(pg_catalog.=) 'taken' THEN
           PERFORM ql3_queue_jobs.ql3_jobs_note_take(writer, TG_ARGV[0], OLD, NEW) WHERE '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL;
-          PERFORM ql3_queue_jobs.ql3_jobs_note_queue(NEW) WHERE false AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+          PERFORM ql3_queue_jobs.ql3_jobs_note_queue(NEW, writer) WHERE '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL;
         END IF;
         PERFORM ql3_queue_jobs.ql3_jobs_note_taker(worker[2], CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
@@ -2324,7 +2293,7 @@ BEGIN
       ),
       (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_jobs'::name, wanted,
                      jobs.owner::regrole)
-         FROM unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[]) AS wanted
+         FROM unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[]) AS wanted
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
@@ -3182,8 +3151,8 @@ SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
   FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
  WHERE (SELECT ql3_queue_jobs.ql3_jobs_intact(false));
 
--- Requests to stop the worker of a job: "ql3 requeue --stop-worker" and --max-runtime. The wrapper
--- accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
+-- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
@@ -3205,6 +3174,11 @@ CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_stops (
 );
 -- The job has overrun --max-runtime before, and does not run again.
 ALTER TABLE ql3_queue_jobs.ql3_jobs_stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
+-- A stop by --restart-stalled has no job either.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_stops
+  ADD COLUMN IF NOT EXISTS stalled_queue text,
+  ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
+  ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
 CREATE INDEX IF NOT EXISTS ql3_jobs_stops_incarnation ON ql3_queue_jobs.ql3_jobs_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_stops;
@@ -3233,9 +3207,292 @@ BEGIN
    WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
+-- --restart-stalled. Supervisors time each queue whose due jobs are not taken, and name the workers
+-- that serve it as suspects. A suspect's wrapper times how long its worker has been idle in all
+-- queues of the database. When both times have passed, the wrapper gets a stop; see stops.sql.
+--
+-- A stall is timed from when it was first seen. The age of its jobs would also count the time of a
+-- pause, a concurrency limit or an outage that has just ended.
+
+-- When each worker last took a job of each named queue or task, for "ql3 doctor" and
+-- --restart-stalled. A finished job may leave no other trace. Recovery never reads this table. It is
+-- logged, because a crash of the server is what makes many workers stop fetching.
+CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_queue_takes (
+  name       text,
+  worker     text COLLATE "C",  -- an incarnation, or empty for all unwrapped workers
+  taken_at   timestamptz NOT NULL,
+  time_zone  text,              -- with a trigger: that of the worker's session
+  started_at timestamptz,       -- without one: the start in the job's row
+  PRIMARY KEY (worker, name)
+);
+
+-- The notes are void if the names now come from another column.
+DO $$
+DECLARE
+  origin constant text := md5($origin$''::pg_catalog.text$origin$);
+  notes constant regclass := 'ql3_queue_jobs.ql3_jobs_queue_takes';
+BEGIN
+  IF obj_description(notes, 'pg_class') IS DISTINCT FROM origin THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_queue_takes;
+    EXECUTE format('COMMENT ON TABLE %s IS %L', notes, origin);
+  END IF;
+END $$;
+
+-- Fills the table of queue-takes.sql. A session calls this for at most one take in 2 s. It writes
+-- once in 30 s for each queue, or ten times within --restart-stalled if that is more often. No failure
+-- here affects the job's record.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_queue(job record, its_worker text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
+DECLARE
+  period constant text := floor(date_part('epoch', statement_timestamp())
+                                / least(30, date_part('epoch', NULL::interval) / 10)) || ':';
+  marks text := current_setting('ql3_preset.worker_0_queues', true);
+  its_name text;
+  mark text;
+BEGIN
+  its_name := ''::pg_catalog.text;
+  mark := hashtext(coalesce(its_worker, '') || its_name) || ':';
+  IF starts_with(marks, period) IS NOT TRUE THEN
+    marks := period;
+  END IF;
+  IF strpos(marks, ':' || mark) = 0 AND pg_relation_size('ql3_queue_jobs.ql3_jobs_queue_takes') < 64 * 1024 * 1024 THEN
+    INSERT INTO ql3_queue_jobs.ql3_jobs_queue_takes
+    VALUES (its_name, coalesce(its_worker, ''), statement_timestamp(), current_setting('TimeZone'))
+        ON CONFLICT (worker, name) DO UPDATE SET taken_at = excluded.taken_at;
+    PERFORM set_config('ql3_preset.worker_0_queues', marks || mark, false);
+  END IF;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  NULL;
+END $$;
+
+-- Keeps the notes of known workers, and for a week the latest note of each queue.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_takes() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  DELETE FROM ql3_queue_jobs.ql3_jobs_queue_takes
+   WHERE ctid = ANY (ARRAY(
+           SELECT ctid FROM ql3_queue_jobs.ql3_jobs_queue_takes
+            WHERE taken_at < now() - interval '2 hours'
+              AND worker NOT IN (SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations)
+              AND (taken_at < now() - interval '7 days' OR (name, taken_at) NOT IN (
+                     SELECT name, max(taken_at) FROM ql3_queue_jobs.ql3_jobs_queue_takes GROUP BY name))
+              FOR UPDATE SKIP LOCKED));
+END $$;
+
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_stalls (
+  queue    text PRIMARY KEY,
+  jobs     bigint NOT NULL,
+  due      timestamptz NOT NULL,  -- of the oldest one
+  taken_at timestamptz NOT NULL,  -- the latest noted take
+  suspects text[] NOT NULL,
+  lockers  text[] NOT NULL,       -- transactions that may be locking its jobs
+  since    timestamptz NOT NULL,
+  seen_at  timestamptz NOT NULL
+);
+
+-- As for the queries of queues/inspect, a missing table becomes one without rows or columns.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_table_or_none(name text) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class
+   WHERE oid = to_regclass(name) AND relkind IN ('r', 'p') AND pg_get_userbyid(relowner) = current_user;
+  RETURN CASE WHEN FOUND THEN name ELSE '(SELECT WHERE false)' END;
+END $$;
+
+-- The queues with due jobs that no pause or limit can be holding back.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_due_queues()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, "public", pg_temp
+SET jit = off SET row_security = off SET lock_timeout = '100ms' AS $$
+DECLARE
+  hidden_pause boolean;
+  limited pg_catalog.text[];
+BEGIN
+  PERFORM ql3_queue_jobs.ql3_jobs_intact(false);
+  EXECUTE $inspect$SELECT (SELECT NULL)$inspect$ INTO hidden_pause;
+  EXECUTE $inspect$SELECT pg_catalog.array_agg(name) FROM (SELECT DISTINCT ''::pg_catalog.text FROM "public"."jobs" WHERE ("status" OPERATOR(pg_catalog.=) 'running')
+) AS l (name)$inspect$
+     INTO limited;
+  FOR queue, jobs, due IN EXECUTE $inspect$SELECT name, count(*), min(due)
+  FROM (SELECT ''::pg_catalog.text, CASE WHEN pg_typeof(NULL::timestamptz) = 'timestamp'::regtype
+     THEN (NULL::timestamptz)::timestamp AT TIME ZONE (
+            SELECT coalesce((SELECT time_zone FROM ql3_queue_jobs.ql3_jobs_attempts WHERE time_zone IS NOT NULL LIMIT 1),
+                            (SELECT time_zone FROM $inspect$ || ql3_queue_jobs.ql3_jobs_table_or_none('ql3_queue_jobs.ql3_jobs_queue_takes') || $inspect$ AS t
+                              ORDER BY taken_at DESC LIMIT 1),
+                            ql3_queue_jobs.ql3_jobs_login_time_zone(), current_setting('TimeZone'))
+              FROM (SELECT NULL::text AS time_zone, NULL::timestamptz AS taken_at) AS none)
+     ELSE (NULL::timestamptz)::timestamptz END FROM "public"."jobs" WHERE (false) AND CASE WHEN pg_typeof(NULL::timestamptz) = 'timestamp'::regtype
+     THEN (NULL::timestamptz)::timestamp AT TIME ZONE (
+            SELECT coalesce((SELECT time_zone FROM ql3_queue_jobs.ql3_jobs_attempts WHERE time_zone IS NOT NULL LIMIT 1),
+                            (SELECT time_zone FROM $inspect$ || ql3_queue_jobs.ql3_jobs_table_or_none('ql3_queue_jobs.ql3_jobs_queue_takes') || $inspect$ AS t
+                              ORDER BY taken_at DESC LIMIT 1),
+                            ql3_queue_jobs.ql3_jobs_login_time_zone(), current_setting('TimeZone'))
+              FROM (SELECT NULL::text AS time_zone, NULL::timestamptz AS taken_at) AS none)
+     ELSE (NULL::timestamptz)::timestamptz END <= now()) AS j (name, due)
+ GROUP BY name
+$inspect$ LOOP
+    IF hidden_pause IS NULL AND due IS NOT NULL AND (queue = ANY (limited)) IS NOT TRUE THEN
+      RETURN NEXT;
+    END IF;
+  END LOOP;
+EXCEPTION WHEN lock_not_available THEN
+  NULL;  -- During a migration, no worker can fetch.
+END $$;
+
+-- The incarnations that may be running a job. NULL stands for a worker that is not known, and that
+-- can be any of them, for example on a second connection without the tag.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_busy_workers() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT DISTINCT nullif(held.worker, '') COLLATE "default"
+    FROM (SELECT id::text, incarnation FROM ql3_queue_jobs.ql3_jobs_source) AS attempt (judged_id, holder),
+         unnest((SELECT holders FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = judged_id::pg_catalog.int8)::text[] || attempt.holder) AS held (worker);
+END $$;
+
+-- The due queues that a live worker without a job has served. Only a take shows that: a wrapped web
+-- process, or a worker of other queues, is rightly idle.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_neglected()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz, taken_at timestamptz, suspects text[])
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT w.queue, w.jobs, w.due, max(t.taken_at),
+         array_agg(i.id COLLATE "default" ORDER BY i.id) FILTER (WHERE i.id IS NOT NULL)
+    FROM ql3_queue_jobs.ql3_jobs_due_queues() AS w
+    JOIN ql3_queue_jobs.ql3_jobs_queue_takes AS t ON w.queue = t.name
+    LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i
+           ON i.id = t.worker AND i.ended_at IS NULL AND i.renewed_at + i.lease > now()
+          AND (i.shutdown_until > now()) IS NOT TRUE
+          AND i.id NOT IN (SELECT ql3_queue_jobs.ql3_jobs_busy_workers())
+   WHERE pg_relation_size('ql3_queue_jobs.ql3_jobs_queue_takes') < 64 * 1024 * 1024
+   GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
+END $$;
+
+-- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_time_stalls() RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  began constant timestamptz := clock_timestamp();
+  reply jsonb;
+BEGIN
+  IF pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                               'ql3_queue_jobs.ql3_jobs_stalls'::regclass::oid::integer) THEN
+    
+    -- A transaction that keeps a lock from one check to the next, such as CREATE INDEX or a bulk
+    -- update, can keep healthy workers from fetching.
+    WITH seen AS (
+      INSERT INTO ql3_queue_jobs.ql3_jobs_stalls AS s
+      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
+                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+                         AND relation IN (SELECT '"public"."jobs"'::regclass
+                                          UNION SELECT relid FROM pg_partition_tree('"public"."jobs"'))),
+             began, began
+        FROM ql3_queue_jobs.ql3_jobs_neglected()
+          ON CONFLICT (queue) DO UPDATE
+         SET jobs = excluded.jobs, due = excluded.due, taken_at = excluded.taken_at,
+             suspects = excluded.suspects, lockers = excluded.lockers, seen_at = began,
+             since = CASE WHEN (s.due, s.taken_at) = (excluded.due, excluded.taken_at)
+                           AND s.jobs <= excluded.jobs AND s.suspects @> excluded.suspects
+                           AND NOT s.lockers && excluded.lockers AND s.seen_at > began - interval '1 min'
+                          THEN s.since ELSE began END
+      RETURNING queue)
+    DELETE FROM ql3_queue_jobs.ql3_jobs_stalls WHERE queue NOT IN (SELECT queue FROM seen);
+
+    UPDATE ql3_queue_jobs.ql3_jobs_stops AS s SET reported_at = began
+      FROM ql3_queue_jobs.ql3_jobs_incarnations AS i
+     WHERE i.id = s.incarnation AND s.request = (
+             SELECT request FROM ql3_queue_jobs.ql3_jobs_stops
+               JOIN ql3_queue_jobs.ql3_jobs_incarnations ON id = incarnation
+              WHERE stalled_queue IS NOT NULL AND reported_at IS NULL
+                AND coalesce(ended_at, presumed_at) IS NOT NULL LIMIT 1)
+    RETURNING jsonb_build_object('result', 'restarted', 'request', s.request, 'worker', i.id,
+                                 'host', i.host, 'pid', i.pid, 'queue', s.stalled_queue) INTO reply;
+  END IF;
+  -- Counting a long backlog must not keep a backend busy.
+  RETURN coalesce(reply, jsonb_build_object(
+    'result', 'watching', 'again_ms', (20000 * date_part('epoch', clock_timestamp() - began))::bigint));
+END $$;
+
+-- The restarts after which no new worker has taken a job, or whose oldest job still waits. The second
+-- case is a row that matches --waiting but is never fetched, and must not restart workers forever.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_vain_restarts()
+RETURNS TABLE (queue text, stopped_at timestamptz, has_successor boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY
+  SELECT r.stalled_queue, r.accepted_at, successor.is_there
+    FROM ql3_queue_jobs.ql3_jobs_stops AS r,
+         LATERAL (SELECT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_queue_takes AS t
+                                   JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = t.worker
+                                  WHERE i.started_at > r.accepted_at)) AS successor (is_there)
+   WHERE r.stalled_queue IS NOT NULL
+     AND (NOT successor.is_there OR EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stalls AS s
+                                             WHERE s.queue = r.stalled_queue AND s.due <= r.stalled_due));
+END $$;
+
+-- For a suspect's wrapper: the milliseconds since its worker last took a job here, 0 if it may have
+-- one, and NULL if it never had one. A transaction that has written may be a fetch, and its commit
+-- must not fall between the two statements unseen.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_idle(tag text) RETURNS bigint
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me constant text := tag || '/' || session_user::text;
+BEGIN
+  PERFORM FROM pg_stat_activity AS a
+   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
+     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
+                   SELECT '"public"."jobs"'::regclass UNION SELECT relid FROM pg_partition_tree('"public"."jobs"')));
+  RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT ql3_queue_jobs.ql3_jobs_busy_workers())
+              THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
+                      FROM ql3_queue_jobs.ql3_jobs_queue_takes WHERE worker = me)
+              ELSE 0 END;
+END $$;
+
+-- The queue in which a worker is a suspect, if any, and whether it must now stop. Its wrapper learns
+-- of the suspicion up to two renewals late, and so may have timed that much less.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_judge_suspect(
+  suspect text, idle_for interval, OUT its_queue text, OUT must_stop boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  cutoff constant timestamptz := clock_timestamp() - NULL::interval;
+  stall record;
+BEGIN
+  -- The wrapper did not get the reply, and the worker may have taken a job since.
+  DELETE FROM ql3_queue_jobs.ql3_jobs_stops WHERE incarnation = suspect AND stalled_queue IS NOT NULL;
+  SELECT * INTO stall FROM ql3_queue_jobs.ql3_jobs_stalls AS s
+   WHERE suspect = ANY (suspects) AND since < seen_at AND seen_at > clock_timestamp() - interval '1 min'
+     AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_vain_restarts() AS r
+                      WHERE r.queue = s.queue OR NOT r.has_successor)
+   ORDER BY since LIMIT 1;
+  its_queue := stall.queue;
+  -- A worker needs time to reconnect after an outage. One that takes other jobs has only preferred
+  -- another queue. No supervisor checks while recovery is paused.
+  must_stop := FOUND AND stall.since < cutoff AND stall.seen_at > clock_timestamp() - interval '5 s'
+    AND idle_for > NULL::interval - least(NULL::interval / 2, '10 s')
+    AND (SELECT steady_since FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = suspect) < cutoff
+    AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_queue_takes AS t
+                     WHERE (worker = suspect OR stall.queue = t.name) AND taken_at > cutoff);
+  IF must_stop THEN
+    -- Of several suspects, only one deletes the stall, at every isolation level. All stalls are then
+    -- timed again.
+    WITH ended AS (DELETE FROM ql3_queue_jobs.ql3_jobs_stalls RETURNING queue, since)
+    INSERT INTO ql3_queue_jobs.ql3_jobs_stops (incarnation, accepted_at, stalled_queue, stalled_due)
+    SELECT suspect, clock_timestamp(), stall.queue, stall.due FROM ended
+     WHERE (queue, since) = (stall.queue, stall.since);
+    must_stop := FOUND;
+  END IF;
+END $$;
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_stop(tag text, stopping boolean)
+--
+-- A wrapper that passes idle_for can also get a stalled queue's name, with NULL for `overran`. That
+-- row has no grace period while the worker is only a suspect.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_incarnation_stop(text, boolean);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_stop(
+  tag text, stopping boolean, idle_for interval DEFAULT NULL)
 RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
 DECLARE
@@ -3264,6 +3521,11 @@ BEGIN
        WHERE request = stop.request;
     END IF;
   END LOOP;
+
+  IF NULL::interval IS NOT NULL AND idle_for IS NOT NULL AND NOT stopping THEN
+    RETURN QUERY SELECT its_queue, CASE WHEN must_stop THEN 25000::bigint END, NULL::boolean
+                   FROM ql3_queue_jobs.ql3_jobs_judge_suspect(me.id, idle_for) WHERE its_queue IS NOT NULL;
+  END IF;
 
   -- One worker can serve several queues. Its jobs in this one are not at fault either.
   IF stopping AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops
@@ -3460,10 +3722,19 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_requeue_stop(call jsonb) RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  IF call ? 'time_stalls' THEN
+    RETURN ql3_queue_jobs.ql3_jobs_time_stalls();
+  END IF;
   CASE call ->> 'action'
     WHEN 'overdue' THEN
       PERFORM ql3_queue_jobs.ql3_jobs_prune();  -- supervisors ask this every few seconds
-      RETURN ql3_queue_jobs.ql3_jobs_stop_overdue();
+      IF random() < 0.01 THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_prune_takes();
+      END IF;
+      -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
+      RETURN ql3_queue_jobs.ql3_jobs_stop_overdue()
+             || CASE WHEN NULL::interval IS NOT NULL AND call ? 'audits_restarts'
+                     THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', ql3_queue_jobs.ql3_jobs_stop_progress((call ->> 'request')::uuid));
     WHEN 'check', 'request', 'automatic' THEN
@@ -3705,12 +3976,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -3725,7 +3996,7 @@ BEGIN
      ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
               array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
           ) AS own
-    WHERE type = 'TABLE' AND place = 'ql3_queue_jobs'::name AND name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]);
+    WHERE type = 'TABLE' AND place = 'ql3_queue_jobs'::name AND name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]);
 END $$;
 
 -- On a subscriber, ql3's tables have rows of their own, from the setup or from an earlier time as
@@ -3815,12 +4086,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -3835,7 +4106,7 @@ BEGIN
      ORDER BY o.name <> '', o.name <> 'ql3_jobs_alias_rows',
               array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)
   LOOP
-    IF object.name = ANY ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[])
+    IF object.name = ANY ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[])
        OR object.place <> 'ql3_queue_jobs'::name AND (
             object.place <> 'public'::name OR object.type = 'TABLE'
             OR starts_with(object.name, 'ql3_jobs_')

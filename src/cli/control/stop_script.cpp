@@ -25,7 +25,8 @@ std::string stop_script(const SourceName& source, const std::string& call,
 }
 
 std::string stop_overdue_script(const SourceName& source) {
-  return stop_script(source, R"({"action": "overdue"})", "the job has overrun --max-runtime");
+  return stop_script(source, R"({"action": "overdue", "audits_restarts": true})",
+                     "the job has overrun --max-runtime");
 }
 
 }  // namespace ql3::cli::watch

@@ -308,6 +308,7 @@ class Examination {
     }
     if (waiting.is_defined && counts_.contains(kind)) counts_[kind]->waiting = waiting.all;
     add_all(examine_waiting(queue, waiting));
+    add_all(examine_restarts(reader, queue, waiting));
   }
 
   void examine_queue(inspect::QueueReader& reader, const presets::Queue& queue) {

@@ -29,6 +29,7 @@ struct Finding {
   std::string state = {};
   // It is about the setup or about this login, so ql3 status --check does not fail on it.
   bool is_advisory = false;
+  bool is_event = false;   // ql3 has acted, which --notify reports once
   std::string title = {};  // precedes the text, and includes the kind and the subject
   std::optional<oncall::Suggestion> next = {};  // tells more
 

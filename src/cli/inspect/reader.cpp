@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/control/privileges.hpp"
-#include "cli/presets/preset_files.hpp"
+#include "cli/presets/inspection.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/script.hpp"
@@ -27,11 +27,8 @@ constexpr const char* inspection_settings =
     "SET LOCAL lock_timeout = '2s'; SET LOCAL statement_timeout = '10s'; SET LOCAL jit = off;"
     "SET LOCAL row_security = off; SET LOCAL max_parallel_workers_per_gather = 0;";
 
-void add_inspection_file(const std::string& preset, presets::Template& parts) {
-  static const std::vector<std::string> files = presets::preset_files();
-  const std::string file = fmt::format("inspect/{}.sql", preset);
-  if (std::ranges::find(files, file) == files.end()) return;
-  parts.add(presets::read_preset_file(file));
+std::string qualified_table(const std::string& schema, const std::string& name) {
+  return presets::sql_identifier(schema) + "." + presets::sql_identifier(name);
 }
 
 }  // namespace
@@ -75,42 +72,19 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 }
 
 std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {
-  presets::Template parts;
-  const auto add = [&](const std::string& preset) {
-    add_inspection_file(preset, parts);
-    if (queue.preset.form == presets::Form::column) add_inspection_file(preset + "-column", parts);
-  };
-  if (queue.preset.declared) add(presets::custom_table_preset);
-  if (queue.preset.name != presets::custom_table_preset) {
-    const presets::Template of_table = parts;
-    add(queue.preset.name);
-    if (queue.settings.table && !queue.settings.table->options.waiting.empty()) {
-      for (const char* option : {"is_waiting", "due_at"})
-        parts.define(option, of_table.expand(fmt::format("@{}@", option)));
-    }
-  }
-  return parts.section(name);
+  return presets::inspection_section(queue, name);
 }
 
 // A missing table becomes one without rows or columns. The query supplies the columns from an
 // outer level, as it does for those that only some releases of a queue have.
 void QueueReader::add_optional_tables(const presets::Queue& queue, const std::string& query,
                                       watch::ScriptValues& values) {
-  const auto table_or_none = [&](const std::string& schema, const std::string& name) {
-    if (!owns_table(queue, schema, name)) return std::string("(SELECT WHERE false)");
-    return presets::sql_identifier(schema) + "." + presets::sql_identifier(name);
-  };
-  constexpr std::string_view mark = "@optional:";
-  for (auto at = query.find(mark); at != std::string::npos; at = query.find(mark, at + 1)) {
-    const std::string name = query.substr(at + 1, query.find('@', at + 1) - at - 1);
-    values[name] = table_or_none(queue.schema, name.substr(mark.size() - 1));
-  }
-  if (query.find("@optional_queue_takes@") != std::string::npos) {
-    values["optional_queue_takes"] =
-        table_or_none(queue.home(), queue.preset.prefix() + "_queue_takes");
-  }
-  if (query.find("@optional_records@") != std::string::npos) {
-    values["optional_records"] = table_or_none(queue.home(), queue.preset.records);
+  for (const presets::OptionalTable& table : presets::optional_tables(queue, query)) {
+    if (values.contains(table.placeholder)) continue;
+    const std::string schema = table.is_own ? queue.home() : queue.schema;
+    values[table.placeholder] = owns_table(queue, schema, table.name)
+                                    ? qualified_table(schema, table.name)
+                                    : "(SELECT WHERE false)";
   }
 }
 
@@ -123,8 +97,7 @@ std::string QueueReader::evaluate(const presets::Queue& queue, const std::string
   }
   const std::string& obstacle = obstacles_[queue.owner];
   const std::string settings =
-      fmt::format("{} SET LOCAL search_path = {};", inspection_settings,
-                  queue.settings.table ? "@search_path@" : "pg_catalog, pg_temp");
+      fmt::format("{} SET LOCAL search_path = @search_path@;", inspection_settings);
   if (obstacle.empty()) {
     const std::string script = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY;" +
                                watch::set_local_role(queue.owner) +

@@ -38,13 +38,13 @@ Causes Attention::read() {
     if (each.check == "unreadable" && each.is_advisory && !std::exchange(has_warned_, true)) {
       log::warn("notifications omit some checks of ql3 doctor, which {}", each.text);
     }
-    if (!each.needs_attention()) continue;
+    if (!each.needs_attention() && !each.is_event) continue;
     // A second queue without a worker is a new cause, but a second worker with one mistake is not.
     const std::string key = fmt::format("{}\n{}\n{}\n{}", key_, each.kind, each.status_name(),
-                                        each.title.empty() ? "" : each.subject);
+                                        each.title.empty() && !each.is_event ? "" : each.subject);
     std::string text = fmt::format("{}: {}", each.heading(), each.text);
     if (!each.remedy && !each.fix.empty()) text += ": " + each.fix;
-    causes.try_emplace(key, Cause{name_, each.kind, each.status_name(), text});
+    causes.try_emplace(key, Cause{name_, each.kind, each.status_name(), text, each.is_event});
     ++repeats[key];
   }
   for (const auto& [key, count] : repeats) {

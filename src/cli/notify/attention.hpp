@@ -15,6 +15,7 @@ struct Cause {
   std::string kind;
   std::string state;  // of "ql3 status --json", or a check of "ql3 doctor --json"
   std::string text;
+  bool is_event = false;  // it is neither open nor ever resolved
 };
 
 // By a key that stays the same for as long as the cause does.

@@ -81,8 +81,11 @@ void Notifier::observe() {
 void Notifier::deliver() {
   Causes known = announced_;
   known.insert(unsent_.begin(), unsent_.end());
+  const auto is_event = [](const auto& each) { return each.second.is_event; };
+  std::erase_if(known, is_event);
+  const auto events = static_cast<std::size_t>(std::ranges::count_if(confirmed_, is_event));
   const Changes changes{causes_not_in(unsent_, {}), causes_not_in(known, confirmed_),
-                        confirmed_.size()};
+                        confirmed_.size() - events};
   const Clock::Time now = BootClock::now();
   if (changes.started.empty() && changes.ended.empty() && fault_.empty()) return;
   if (now < next_attempt_ || quota_spent_until_ > now + (message_burst - 1) * message_period)

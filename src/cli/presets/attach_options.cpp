@@ -16,14 +16,14 @@ void add_sql_option(CLI::App& app, const char* name, const char* type,
       ->group(table_group);
 }
 
-void add_max_runtime(CLI::App& app, std::optional<Milliseconds>& into) {
+void add_time_limit(CLI::App& app, const char* name, std::optional<Milliseconds>& into,
+                    const char* about) {
   app.add_option_function<std::string>(
-         "--max-runtime",
+         name,
          [&into](const std::string& text) {
            into = text == "off" ? Milliseconds(0) : parse_duration(text);
          },
-         "stop the worker of a job that has run for longer than this, and requeue the job (needs "
-         "ql3 run; default off)")
+         about)
       ->check([](const std::string& text) -> std::string {
         if (text == "off") return {};
         return duration_fault(text, std::chrono::seconds(1), std::chrono::days(30));
@@ -38,7 +38,10 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "fail a job when this many of its workers have died (default: the queue's "
                  "attempt limit, or 5 if it stores none)")
       ->check(CLI::Range(1, 1'000'000));
-  add_max_runtime(app, into.max_runtime);
+  add_time_limit(
+      app, "--max-runtime", into.max_runtime,
+      "stop the worker of a job that has run for longer than this, and requeue the job (needs "
+      "ql3 run; default off)");
   CLI::Option* const no_trigger = app.add_flag_callback(
       "--no-trigger", [&into] { into.form = Form::column; },
       "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");
@@ -93,6 +96,10 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "--no-spare-deploys", [&into] { into.spare_deploys = false; },
          "undo an earlier --spare-deploys")
       ->excludes(spare);
+  add_time_limit(app, "--restart-stalled", into.restart_stalled,
+                 "stop an idle worker that has left due jobs waiting for this long, so that its "
+                 "process manager restarts it; a process that also serves requests is restarted as "
+                 "a whole (needs ql3 run; default off)");
   CLI::Option* const no_fence = app.add_flag_callback(
       "--no-fence", [&into] { into.has_fence = false; },
       "let a worker change a job that ql3 has taken from it");

@@ -7,6 +7,7 @@
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/presets/indexes.hpp"
+#include "cli/presets/inspection.hpp"
 #include "cli/presets/placement.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/request.hpp"
@@ -18,6 +19,21 @@
 namespace ql3::cli::presets {
 
 namespace {
+
+void set_stall_limit(Milliseconds limit, Queue& queue) {
+  Settings& settings = queue.settings;
+  settings.restart_stalled = limit;
+  if (limit.count() == 0) return;
+  if (queue.preset.name == custom_table_preset && settings.table &&
+      settings.table->options.waiting.empty()) {
+    log::warn("--restart-stalled has no effect on {} without --waiting and --due", settings.kind);
+  } else if (!inspection_section(queue, "hidden_pause").empty()) {
+    log::warn(
+        "--restart-stalled has no effect on {} unless the library stores its pauses in the "
+        "database",
+        settings.kind);
+  }
+}
 
 void apply_request(const AttachRequest& request, Queue& queue) {
   Settings& settings = queue.settings;
@@ -45,6 +61,7 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   if (queue.installed_revision < queue.preset.revision) settings.allow_published = false;
   if (request.allow_published) settings.allow_published = true;
   if (request.max_runtime) settings.max_runtime = *request.max_runtime;
+  if (request.restart_stalled) set_stall_limit(*request.restart_stalled, queue);
   settings.spare_deploys = request.spare_deploys.value_or(settings.spare_deploys);
   if (request.spare_deploys == true && settings.table) {
     log::warn("--spare-deploys has no effect on {}: ql3 cannot give its jobs an attempt back",
@@ -161,7 +178,8 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
   if (!request.schema.empty() || !request.kind.empty() || !request.on_death.empty() ||
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
       !request.objects.empty() || request.allow_published || request.max_runtime ||
-      request.has_fence.has_value() || request.spare_deploys.has_value() || request.form) {
+      request.restart_stalled || request.has_fence.has_value() ||
+      request.spare_deploys.has_value() || request.form) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -223,6 +241,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
   if (request.form && request.form != installed.preset.form) return true;
   if (request.spare_deploys.value_or(settings.spare_deploys) != settings.spare_deploys) return true;
   return (request.max_deaths && request.max_deaths != settings.max_deaths) ||
+         request.restart_stalled.value_or(settings.restart_stalled) != settings.restart_stalled ||
          request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;
 }
 

@@ -40,7 +40,8 @@ struct AttachRequest {
   std::string schema;
   std::string kind;
   std::optional<int> max_deaths;
-  std::optional<Milliseconds> max_runtime;  // 0: off
+  std::optional<Milliseconds> max_runtime;      // 0: off
+  std::optional<Milliseconds> restart_stalled;  // 0: off
   std::optional<bool> spare_deploys;
   std::string on_death;
   std::optional<bool> trust_pooler;

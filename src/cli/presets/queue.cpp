@@ -72,6 +72,9 @@ std::string installation_comment(const Queue& queue) {
                            {"allow_published", settings.allow_published}};
   if (settings.max_deaths) stored["max_deaths"] = *settings.max_deaths;
   if (settings.max_runtime.count() != 0) stored["max_runtime_ms"] = settings.max_runtime.count();
+  if (settings.restart_stalled.count() != 0) {
+    stored["restart_stalled_ms"] = settings.restart_stalled.count();
+  }
   if (!settings.has_fence) stored["no_fence"] = true;
   if (settings.spare_deploys) stored["spare_deploys"] = true;
   if (queue.preset.form == Form::column) stored["no_trigger"] = true;

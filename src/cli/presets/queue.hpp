@@ -21,7 +21,8 @@ struct Settings {
   bool has_fence = true;   // against late workers; only the trigger form has one
   bool own_schema = true;  // false: the objects are in the queue's schema
   bool allow_published = false;
-  Milliseconds max_runtime{0};  // 0: off
+  Milliseconds max_runtime{0};      // 0: off
+  Milliseconds restart_stalled{0};  // 0: off
   bool spare_deploys = false;
   std::optional<JobTable> table;  // for the table template
 };

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/presets/inspection.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/template.hpp"
@@ -115,6 +116,10 @@ std::string name_array(const std::vector<std::string>& names) {
   return fmt::format("'{{{}}}'::name[]", fmt::join(names, ", "));
 }
 
+std::string interval_or_null(Milliseconds length) {
+  return length.count() == 0 ? "NULL::interval" : fmt::format("interval '{} ms'", length.count());
+}
+
 // What to do where a trigger cannot work.
 std::string column_remedy(const Preset& preset) {
   if (preset.has_column_form)
@@ -184,10 +189,12 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"max_deaths", max_deaths},
       {"trust_pooler", settings.trust_pooler ? "true" : "false"},
       {"has_fence", settings.has_fence ? "true" : "false"},
+      {"stall_limit", interval_or_null(settings.restart_stalled)},
       {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {
     values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));
   }
+  values.try_emplace("search_path", "pg_catalog, pg_temp");
   return values;
 }
 
@@ -203,7 +210,7 @@ std::string as_table_owner(RunAs run_as, std::string_view body) {
 
 std::string fingerprint_query(const Queue& queue) {
   const std::size_t templates = std::hash<std::string>()(
-      queue.preset.install + queue.preset.triggers + common_template("prepare"));
+      install_template(queue) + queue.preset.triggers + common_template("prepare"));
   return fill_script(common_template("fingerprint"), {{"templates", std::to_string(templates)}});
 }
 
@@ -253,7 +260,7 @@ std::string install_script(const Queue& queue, RunAs run_as, Milliseconds lock_l
       queue,
       fmt::format("{}{}{}{}{}{}{}COMMIT;\n", script_start, maintenance_lock,
                   fmt::format(limit_if_in_use, lock_limit.count()), common_template("prepare"),
-                  as_table_owner(run_as, first + preset.install), has_trigger ? last : "",
+                  as_table_owner(run_as, first + install_template(queue)), has_trigger ? last : "",
                   queue.settings.own_schema ? "" : common_template("drop-schema")));
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -17,6 +16,14 @@
 
 namespace ql3::cli::wrapper {
 
+namespace {
+
+// A worker that no longer fetches often ignores SIGTERM too. It needs its whole grace period only
+// if it has taken a job after all.
+constexpr auto idle_worker_grace = std::chrono::seconds(4);
+
+}  // namespace
+
 void Duties::run(bool is_pooled) {
   const bool is_witness_due = witness_at_ && BootClock::now() >= *witness_at_;
   witness_at_.reset();
@@ -27,23 +34,48 @@ void Duties::run(bool is_pooled) {
   if (registry_.breaks() == breaks) follow_up(is_pooled);
 }
 
+// How long the worker has had no job in any queue. A queue that cannot be read may have one.
+Milliseconds Duties::check_idleness(Clock::Time since) {
+  auto idle = std::chrono::floor<Milliseconds>(BootClock::now() - since);
+  in_groups(
+      tables_, [](const Registration&) { return true; },
+      [&](TableGroup group) { idle = registry_.idle_time(group, idle); },
+      [&](const std::string& table, const StoreError& error) {
+        idle = {};
+        warnings_.warn(
+            fmt::format("cannot check for the worker's jobs in {}: {}", table, error.what()));
+      });
+  return idle;
+}
+
 // The other queues learn of a stop before the worker does, so that they spare its jobs too.
 void Duties::take_stops() {
-  std::vector<Lease::Stop> stops;
+  const int breaks = registry_.breaks();
+  if (restarted_at_ && check_idleness(*restarted_at_) >= idle_worker_grace) {
+    restarted_at_.reset();
+    lease_.request_stop({"it has no job to finish", Milliseconds(0)});
+  }
+  const std::optional<Clock::Time> idle_since = std::exchange(idle_since_, {});
+  const Milliseconds idle_for = idle_since ? check_idleness(*idle_since) : Milliseconds(0);
+  const Clock::Time checked_at = BootClock::now();
+  if (registry_.breaks() != breaks) return;
+
+  StopRequests requests;
   const auto ask_all = [&] {
     in_groups(
         tables_, [](const Registration& each) { return each.table.has_stops; },
-        [&](TableGroup group) {
-          std::ranges::move(registry_.take_stops(group, is_stopping_), std::back_inserter(stops));
-        },
+        [&](TableGroup group) { registry_.take_stops(group, is_stopping_, idle_for, requests); },
         [this](const std::string& table, const StoreError& error) {
           warnings_.warn(
               fmt::format("cannot read the stop requests for {}: {}", table, error.what()));
         });
   };
   ask_all();
-  if (!stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1) ask_all();
-  for (Lease::Stop& stop : stops) lease_.request_stop(std::move(stop));
+  if (!requests.stops.empty() && !std::exchange(is_stopping_, true) && tables_.size() > 1)
+    ask_all();
+  for (Lease::Stop& stop : requests.stops) lease_.request_stop(std::move(stop));
+  if (requests.is_suspect) idle_since_ = checked_at - idle_for;
+  if (requests.is_restart) restarted_at_ = BootClock::now();
 }
 
 void Duties::witness(bool is_due) {

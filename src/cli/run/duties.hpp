@@ -31,6 +31,7 @@ class Duties {
 
  private:
   void take_stops();
+  Milliseconds check_idleness(Clock::Time since);
   void witness(bool is_due);
   void follow_up(bool is_pooled);
   bool clean_up(Registration& registration);
@@ -43,6 +44,9 @@ class Duties {
   RoundWarnings& warnings_;
   EntryTest entry_test_{launch_, registry_, tables_, warnings_};
   bool is_stopping_ = false;
+  // For --restart-stalled; see queues/common/stalls.sql.
+  std::optional<Clock::Time> idle_since_;  // set while the worker is a suspect
+  std::optional<Clock::Time> restarted_at_;
   std::optional<Clock::Time> witness_at_;
 };
 

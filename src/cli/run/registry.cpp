@@ -223,24 +223,44 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
   return renewals;
 }
 
-std::vector<Lease::Stop> Registry::take_stops(TableGroup tables, bool stopping) {
-  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_for,
+                          StopRequests& into) {
+  const auto branch = [&](const IncarnationTable& table, std::string_view prefix) {
     return fmt::format(
-        "* FROM (SELECT job, grace_ms::text, overran::text FROM {}_stop($1::text, {}) AS s"
+        "* FROM (SELECT job, grace_ms::text, overran::text FROM {}_stop($1::text, {}{}) AS s"
         " ORDER BY s.grace_ms LIMIT 1) AS soonest",
-        prefix, stopping);
+        prefix, stopping,
+        table.has_revision_5 ? fmt::format(", interval '{} ms'", idle_for.count()) : "");
   };
   const Result result = call_each(tables, branch, false);
-  std::vector<Lease::Stop> stops;
   for (int row = 0; row < result.rows(); ++row) {
     if (result.integer(row, 0) < 0) continue;
+    if (result.is_null(row, 2)) {
+      into.is_suspect = true;
+      continue;
+    }
     const std::string job = ascii_text(clean_text(result.text(row, 1), 255));
-    stops.push_back({result.text(row, 3) == "true"
-                         ? fmt::format("job {} has overrun --max-runtime", job)
-                         : fmt::format("an operator is requeueing job {}", job),
-                     Milliseconds(result.integer(row, 2))});
+    std::string reason = fmt::format("an operator is requeueing job {}", job);
+    if (result.is_null(row, 3)) {
+      into.is_restart = true;
+      reason = "it took no due job within --restart-stalled";
+    } else if (result.text(row, 3) == "true") {
+      reason = fmt::format("job {} has overrun --max-runtime", job);
+    }
+    into.stops.push_back({reason, Milliseconds(result.integer(row, 2))});
   }
-  return stops;
+}
+
+Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {
+  const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
+    if (table.has_revision_5) return fmt::format("{}_idle($1::text)::text, NULL, NULL", prefix);
+    return fmt::format("CASE WHEN {}_has_job($1::text) THEN '0' END, NULL, NULL", prefix);
+  };
+  const Result result = call_each(tables, branch, false);
+  for (int row = 0; row < result.rows(); ++row) {
+    if (!result.is_null(row, 1)) longest = std::min(longest, Milliseconds(result.integer(row, 1)));
+  }
+  return std::max(longest, Milliseconds(0));
 }
 
 Turn Registry::witness(TableGroup tables) {

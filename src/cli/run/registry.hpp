@@ -24,7 +24,7 @@ struct IncarnationTable {
   bool can_presume = false;     // false for one of 1.2.0 too, and for a custom source
   bool is_crowded = false;      // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;     // its source finds QL3_WORKER in the job's row, and needs no tag
-  bool has_revision_5 = false;  // it takes test connections and shutdowns
+  bool has_revision_5 = false;  // it takes test connections and shutdowns, and times stalls
 };
 
 // Tables that are served in one transaction.
@@ -53,6 +53,12 @@ struct Turn {
   std::optional<Milliseconds> wait;     // until it should look again, if before its next turn
   bool needs_entry = false;             // a presumption is near, and needs a test connection
   std::vector<std::string> terminated;  // sessions, each as "PID of worker TAG"
+};
+
+struct StopRequests {
+  std::vector<Lease::Stop> stops;
+  bool is_restart = false;  // one of them is that of --restart-stalled
+  bool is_suspect = false;  // such a stop may follow if the worker stays idle
 };
 
 // The result of a test connection.
@@ -112,7 +118,9 @@ class Registry {
   // One for each table, in order.
   std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
-  std::vector<Lease::Stop> take_stops(TableGroup tables, bool stopping);
+  void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
+  // The time since the worker last took a job, up to `longest`; zero if it may have one.
+  Milliseconds idle_time(TableGroup tables, Milliseconds longest);
   // Checks on the late wrappers.
   Turn witness(TableGroup tables);
   void report_entry(TableGroup tables, Entry entry);

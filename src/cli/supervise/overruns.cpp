@@ -1,5 +1,9 @@
 #include "cli/supervise/overruns.hpp"
 
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
 #include <nlohmann/json.hpp>
 
 #include "cli/log.hpp"
@@ -10,15 +14,29 @@ namespace ql3::cli {
 
 namespace {
 
-void log_overrun(const std::string& kind, const std::string& text) {
+// The database times a stall from the first check that sees it, and forgets it after a minute.
+constexpr std::chrono::milliseconds stall_check_pause_min{1'500};
+constexpr std::chrono::milliseconds stall_check_pause_max{30'000};
+
+// Logs a stop. Returns the pause until the next check, if the reply asks for one.
+std::optional<Clock::Length> follow_stop_reply(const std::string& kind, const std::string& text) {
   const auto reply = nlohmann::json::parse(text, nullptr, false);
   const auto field = [&](const char* name) {
     const auto found = reply.find(name);
     return found != reply.end() && found->is_string() ? printable(found->get<std::string>()) : "";
   };
-  if (field("result") != "requested") return;
-  log::warn("{} {}: the job has overrun --max-runtime; stopping worker {} on {}", kind, field("id"),
-            field("worker"), field("host"));
+  const std::string result = field("result");
+  if (result == "requested") {
+    log::warn("{} {}: the job has overrun --max-runtime; stopping worker {} on {}", kind,
+              field("id"), field("worker"), field("host"));
+  } else if (result == "restarted") {
+    log::warn("{}: stopped worker {} on {}, which took no due job within --restart-stalled", kind,
+              field("worker"), field("host"));
+  } else if (reply.contains("again_ms") && reply.at("again_ms").is_number_integer()) {
+    const std::chrono::milliseconds wanted(reply.at("again_ms").get<std::int64_t>());
+    return std::clamp(wanted, stall_check_pause_min, stall_check_pause_max);
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -26,19 +44,20 @@ void log_overrun(const std::string& kind, const std::string& text) {
 void OverrunCheck::run_if_due(const std::string& kind) {
   KindState& state = kinds_[kind];
   if (kind == "dispatch" || BootClock::now() < state.due) return;
+  Clock::Length pause = interval_;
   try {
-    log_overrun(kind, stop_overdue_(kind));
+    pause = follow_stop_reply(kind, stop_overdue_(kind)).value_or(interval_);
     state.failure.clear();
   } catch (const StoreError& error) {
     // Passes report an outage themselves. An extension of release 1.1.0 lacks the function.
     const std::string& failure = error.server().message;
     if (error.sqlstate() != "42883" && !failure.empty() &&
         std::exchange(state.failure, failure) != failure) {
-      log::warn("{}: cannot check for jobs that overrun --max-runtime: {}", kind,
+      log::warn("{}: cannot apply --max-runtime or --restart-stalled: {}", kind,
                 printable(failure));
     }
   }
-  state.due = BootClock::now() + interval_;
+  state.due = BootClock::now() + pause;
 }
 
 }  // namespace ql3::cli

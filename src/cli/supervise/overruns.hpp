@@ -1,4 +1,5 @@
-// Applies --max-runtime. The limit and its rules are in the database (queues/common/stops.sql).
+// Applies --max-runtime and --restart-stalled. The limits and their rules are in the database
+// (queues/common/stops.sql and stalls.sql).
 #pragma once
 
 #include <functional>

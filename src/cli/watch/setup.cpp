@@ -56,9 +56,10 @@ class SourceSetup {
     }
     if (!request_.view.empty() &&
         (!queue.table.name.empty() || queue.max_deaths || queue.max_runtime ||
-         queue.has_fence.has_value() || queue.spare_deploys.has_value())) {
+         queue.restart_stalled || queue.has_fence.has_value() || queue.spare_deploys.has_value())) {
       throw std::invalid_argument(
-          "--view excludes --table, --max-deaths, --max-runtime, --no-fence and --spare-deploys");
+          "--view excludes --table, --max-deaths, --max-runtime, --no-fence, --spare-deploys and "
+          "--restart-stalled");
     }
     if (!queue.table.name.empty() && request_.kinds.size() > 1) {
       throw std::invalid_argument("--table takes at most one --kind");

@@ -25,7 +25,7 @@ constinit statement build_stop_call{
 
 constinit statement build_progress_call{"SELECT jsonb_build_object('action', 'progress', 'request', $1)", UUIDOID};
 
-constinit statement build_overdue_call{"SELECT jsonb_build_object('action', 'overdue')"};
+constinit statement build_overdue_call{"SELECT jsonb_build_object('action', 'overdue', 'audits_restarts', true)"};
 
 constinit statement list_overdue_jobs{
     "SELECT job ->> 'id', job || jsonb_build_object('action', 'automatic') FROM jsonb_array_elements($1) AS job",
@@ -33,7 +33,7 @@ constinit statement list_overdue_jobs{
 
 // $1 is the call, and $2 its reply.
 constinit statement describe_stop{
-    "SELECT ($2 || jsonb_build_object('id', $1 -> 'id'))::text, ($2 ->> 'result' = 'requested') IS TRUE,"
+    "SELECT ($2 || jsonb_build_object('id', $1 -> 'id'))::text, coalesce($2 ->> 'result', ''),"
     "       jsonb_build_object('run_id', $1 -> 'run_id')::text, ($2 - '{result,other_jobs,others_fail}'::text[])::text",
     JSONBOID, JSONBOID};
 
@@ -79,11 +79,17 @@ class stop_function {
     bool requested;
   };
 
-  // Audits the call if it has stored a request. A call without a job only reports on one.
+  // Audits the call if it has stored a request or reports a restart. A call without a job only reports progress.
   outcome submit(Datum argument, std::optional<std::string_view> id, std::optional<std::string_view> reason) {
     rows const reply = describe_stop.run(params().add(argument).add(run(argument)));
-    if (id && reply.boolean(0, 2)) audit({"stop_worker", kind_, id, reason, reply.text(0, 3), reply.text(0, 4)});
-    return {keep_text(reply.text(0, 1)), reply.boolean(0, 2)};
+    std::string_view const result = keep_text(reply.text(0, 2));
+    if (id && result == "requested") {
+      audit({"stop_worker", kind_, id, reason, reply.text(0, 3), reply.text(0, 4)});
+    } else if (id && result == "restarted") {
+      audit({"restart_worker", kind_, std::nullopt, "it took no due job within --restart-stalled", std::nullopt,
+             reply.text(0, 4)});
+    }
+    return {keep_text(reply.text(0, 1)), result == "requested"};
   }
 
  private:
@@ -173,7 +179,8 @@ std::optional<std::string_view> stop_overdue_job(session& in, std::string_view k
     std::optional<locked_control> const control = read_control(kind, id);
     if (control && control->control.st == state::manual) continue;
     auto const reply = function.submit(overdue.datum(at, 2, JSONBOID), id, "the job has overrun --max-runtime");
-    return reply.requested ? std::optional(reply.json) : std::nullopt;
+    // The entry without an ID is the check of --restart-stalled.
+    return reply.requested || id.empty() ? std::optional(reply.json) : std::nullopt;
   }
   return std::nullopt;
 }

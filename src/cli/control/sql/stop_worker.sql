@@ -6,6 +6,7 @@ DECLARE
   call jsonb := @call@;
   reply jsonb;
   statement text;
+  event jsonb;
 BEGIN
   -- Other roles may be able to create a function of that name.
   SELECT format('SELECT %I.%I($1)', nspname, proname) INTO statement
@@ -39,10 +40,14 @@ BEGIN
   END IF;
 
   IF reply ->> 'result' = 'requested' AND call ->> 'action' <> 'progress' THEN
-    PERFORM @home@.ql3_watch_log(@kind@, '{}', jsonb_build_array(jsonb_build_object(
-      'at', clock_timestamp(), 'actor', session_user, 'role_set', session_user,
-      'action', 'stop_worker', 'kind', @kind@, 'id', call -> 'id', 'reason', @reason@,
-      'before', jsonb_build_object('run_id', call -> 'run_id'),
+    event := jsonb_build_object('action', 'stop_worker', 'id', call -> 'id', 'reason', @reason@,
+                                'before', jsonb_build_object('run_id', call -> 'run_id'));
+  ELSIF reply ->> 'result' = 'restarted' THEN
+    event := '{"action": "restart_worker", "reason": "it took no due job within --restart-stalled"}';
+  END IF;
+  IF event IS NOT NULL THEN
+    PERFORM @home@.ql3_watch_log(@kind@, '{}', jsonb_build_array(event || jsonb_build_object(
+      'at', clock_timestamp(), 'actor', session_user, 'role_set', session_user, 'kind', @kind@,
       'after', reply - '{result,other_jobs,others_fail}'::text[], 'origin', reply -> 'request')));
   END IF;
   PERFORM set_config('ql3_watch.reply', (reply || jsonb_build_object('id', call -> 'id'))::text, true);

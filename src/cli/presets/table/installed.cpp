@@ -138,6 +138,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.own_schema = stored.value("own_schema", false);
   settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
+  settings.restart_stalled = Milliseconds(stored.value("restart_stalled_ms", Milliseconds::rep{0}));
   settings.spare_deploys = stored.value("spare_deploys", false);
   if (stored.contains("job_table")) {
     TableOptions& options = settings.table.emplace(stored["job_table"].get<JobTable>()).options;

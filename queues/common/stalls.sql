@@ -1,0 +1,196 @@
+-- --restart-stalled. Supervisors time each queue whose due jobs are not taken, and name the workers
+-- that serve it as suspects. A suspect's wrapper times how long its worker has been idle in all
+-- queues of the database. When both times have passed, the wrapper gets a stop; see stops.sql.
+--
+-- A stall is timed from when it was first seen. The age of its jobs would also count the time of a
+-- pause, a concurrency limit or an outage that has just ended.
+
+-- Include: queue-takes
+
+CREATE UNLOGGED TABLE IF NOT EXISTS @home@.@prefix@_stalls (
+  queue    text PRIMARY KEY,
+  jobs     bigint NOT NULL,
+  due      timestamptz NOT NULL,  -- of the oldest one
+  taken_at timestamptz NOT NULL,  -- the latest noted take
+  suspects text[] NOT NULL,
+  lockers  text[] NOT NULL,       -- transactions that may be locking its jobs
+  since    timestamptz NOT NULL,
+  seen_at  timestamptz NOT NULL
+);
+
+-- As for the queries of queues/inspect, a missing table becomes one without rows or columns.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_table_or_none(name text) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM pg_class
+   WHERE oid = to_regclass(name) AND relkind IN ('r', 'p') AND pg_get_userbyid(relowner) = current_user;
+  RETURN CASE WHEN FOUND THEN name ELSE '(SELECT WHERE false)' END;
+END $$;
+
+-- The queues with due jobs that no pause or limit can be holding back.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_due_queues()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz)
+LANGUAGE plpgsql STABLE SET search_path = @search_path@
+SET jit = off SET row_security = off SET lock_timeout = '100ms' AS $$
+DECLARE
+  hidden_pause boolean;
+  limited pg_catalog.text[];
+BEGIN
+  PERFORM @home@.@prefix@_intact(false);
+  EXECUTE $inspect$SELECT @inspect:hidden_pause@$inspect$ INTO hidden_pause;
+  EXECUTE $inspect$SELECT pg_catalog.array_agg(name) FROM (@inspect:hidden_limits@) AS l (name)$inspect$
+     INTO limited;
+  FOR queue, jobs, due IN EXECUTE $inspect$@inspect:waiting@$inspect$ LOOP
+    IF hidden_pause IS NULL AND due IS NOT NULL AND (queue = ANY (limited)) IS NOT TRUE THEN
+      RETURN NEXT;
+    END IF;
+  END LOOP;
+EXCEPTION WHEN lock_not_available THEN
+  NULL;  -- During a migration, no worker can fetch.
+END $$;
+
+-- The incarnations that may be running a job. NULL stands for a worker that is not known, and that
+-- can be any of them, for example on a second connection without the tag.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_busy_workers() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT DISTINCT nullif(held.worker, '') COLLATE "default"
+    FROM (SELECT id::text, incarnation FROM @source@) AS attempt (judged_id, holder),
+         unnest(@attempt_holders@ || attempt.holder) AS held (worker);
+END $$;
+
+-- The due queues that a live worker without a job has served. Only a take shows that: a wrapped web
+-- process, or a worker of other queues, is rightly idle.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_neglected()
+RETURNS TABLE (queue text, jobs bigint, due timestamptz, taken_at timestamptz, suspects text[])
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT w.queue, w.jobs, w.due, max(t.taken_at),
+         array_agg(i.id COLLATE "default" ORDER BY i.id) FILTER (WHERE i.id IS NOT NULL)
+    FROM @home@.@prefix@_due_queues() AS w
+    JOIN @home@.@prefix@_queue_takes AS t ON w.queue = @noted_queue@
+    LEFT JOIN @home@.@prefix@_incarnations AS i
+           ON i.id = t.worker AND i.ended_at IS NULL AND i.renewed_at + i.lease > now()
+          AND (i.shutdown_until > now()) IS NOT TRUE
+          AND i.id NOT IN (SELECT @home@.@prefix@_busy_workers())
+   WHERE @takes_fit@
+   GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
+END $$;
+
+-- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_time_stalls() RETURNS jsonb
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  began constant timestamptz := clock_timestamp();
+  reply jsonb;
+BEGIN
+  IF pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
+                               '@home@.@prefix@_stalls'::regclass::oid::integer) THEN
+    @sample_takes@
+    -- A transaction that keeps a lock from one check to the next, such as CREATE INDEX or a bulk
+    -- update, can keep healthy workers from fetching.
+    WITH seen AS (
+      INSERT INTO @home@.@prefix@_stalls AS s
+      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
+                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+                         AND relation IN (SELECT '@table@'::regclass
+                                          UNION SELECT relid FROM pg_partition_tree('@table@'))),
+             began, began
+        FROM @home@.@prefix@_neglected()
+          ON CONFLICT (queue) DO UPDATE
+         SET jobs = excluded.jobs, due = excluded.due, taken_at = excluded.taken_at,
+             suspects = excluded.suspects, lockers = excluded.lockers, seen_at = began,
+             since = CASE WHEN (s.due, s.taken_at) = (excluded.due, excluded.taken_at)
+                           AND s.jobs <= excluded.jobs AND s.suspects @> excluded.suspects
+                           AND NOT s.lockers && excluded.lockers AND s.seen_at > began - interval '1 min'
+                          THEN s.since ELSE began END
+      RETURNING queue)
+    DELETE FROM @home@.@prefix@_stalls WHERE queue NOT IN (SELECT queue FROM seen);
+
+    UPDATE @home@.@prefix@_stops AS s SET reported_at = began
+      FROM @home@.@prefix@_incarnations AS i
+     WHERE i.id = s.incarnation AND s.request = (
+             SELECT request FROM @home@.@prefix@_stops
+               JOIN @home@.@prefix@_incarnations ON id = incarnation
+              WHERE stalled_queue IS NOT NULL AND reported_at IS NULL
+                AND coalesce(ended_at, presumed_at) IS NOT NULL LIMIT 1)
+    RETURNING jsonb_build_object('result', 'restarted', 'request', s.request, 'worker', i.id,
+                                 'host', i.host, 'pid', i.pid, 'queue', s.stalled_queue) INTO reply;
+  END IF;
+  -- Counting a long backlog must not keep a backend busy.
+  RETURN coalesce(reply, jsonb_build_object(
+    'result', 'watching', 'again_ms', (20000 * date_part('epoch', clock_timestamp() - began))::bigint));
+END $$;
+
+-- The restarts after which no new worker has taken a job, or whose oldest job still waits. The second
+-- case is a row that matches --waiting but is never fetched, and must not restart workers forever.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_vain_restarts()
+RETURNS TABLE (queue text, stopped_at timestamptz, has_successor boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN QUERY
+  SELECT r.stalled_queue, r.accepted_at, successor.is_there
+    FROM @home@.@prefix@_stops AS r,
+         LATERAL (SELECT EXISTS (SELECT FROM @home@.@prefix@_queue_takes AS t
+                                   JOIN @home@.@prefix@_incarnations AS i ON i.id = t.worker
+                                  WHERE i.started_at > r.accepted_at)) AS successor (is_there)
+   WHERE r.stalled_queue IS NOT NULL
+     AND (NOT successor.is_there OR EXISTS (SELECT FROM @home@.@prefix@_stalls AS s
+                                             WHERE s.queue = r.stalled_queue AND s.due <= r.stalled_due));
+END $$;
+
+-- For a suspect's wrapper: the milliseconds since its worker last took a job here, 0 if it may have
+-- one, and NULL if it never had one. A transaction that has written may be a fetch, and its commit
+-- must not fall between the two statements unseen.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_idle(tag text) RETURNS bigint
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+DECLARE
+  me constant text := tag || '/' || session_user::text;
+BEGIN
+  PERFORM FROM pg_stat_activity AS a
+   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
+     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
+                   SELECT '@table@'::regclass UNION SELECT relid FROM pg_partition_tree('@table@')));
+  RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT @home@.@prefix@_busy_workers())
+              THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
+                      FROM @home@.@prefix@_queue_takes WHERE worker = me)
+              ELSE 0 END;
+END $$;
+
+-- The queue in which a worker is a suspect, if any, and whether it must now stop. Its wrapper learns
+-- of the suspicion up to two renewals late, and so may have timed that much less.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_judge_suspect(
+  suspect text, idle_for interval, OUT its_queue text, OUT must_stop boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  cutoff constant timestamptz := clock_timestamp() - @stall_limit@;
+  stall record;
+BEGIN
+  -- The wrapper did not get the reply, and the worker may have taken a job since.
+  DELETE FROM @home@.@prefix@_stops WHERE incarnation = suspect AND stalled_queue IS NOT NULL;
+  SELECT * INTO stall FROM @home@.@prefix@_stalls AS s
+   WHERE suspect = ANY (suspects) AND since < seen_at AND seen_at > clock_timestamp() - interval '1 min'
+     AND NOT EXISTS (SELECT FROM @home@.@prefix@_vain_restarts() AS r
+                      WHERE r.queue = s.queue OR NOT r.has_successor)
+   ORDER BY since LIMIT 1;
+  its_queue := stall.queue;
+  -- A worker needs time to reconnect after an outage. One that takes other jobs has only preferred
+  -- another queue. No supervisor checks while recovery is paused.
+  must_stop := FOUND AND stall.since < cutoff AND stall.seen_at > clock_timestamp() - interval '5 s'
+    AND idle_for > @stall_limit@ - least(@stall_limit@ / 2, '10 s')
+    AND (SELECT steady_since FROM @home@.@prefix@_incarnations WHERE id = suspect) < cutoff
+    AND NOT EXISTS (SELECT FROM @home@.@prefix@_queue_takes AS t
+                     WHERE (worker = suspect OR stall.queue = @noted_queue@) AND taken_at > cutoff);
+  IF must_stop THEN
+    -- Of several suspects, only one deletes the stall, at every isolation level. All stalls are then
+    -- timed again.
+    WITH ended AS (DELETE FROM @home@.@prefix@_stalls RETURNING queue, since)
+    INSERT INTO @home@.@prefix@_stops (incarnation, accepted_at, stalled_queue, stalled_due)
+    SELECT suspect, clock_timestamp(), stall.queue, stall.due FROM ended
+     WHERE (queue, since) = (stall.queue, stall.since);
+    must_stop := FOUND;
+  END IF;
+END $$;
