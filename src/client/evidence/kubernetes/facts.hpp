@@ -57,6 +57,7 @@ struct Pod {
   bool not_ready = false;
   // The control plane set the phase to Failed without hearing from the node.
   bool orphaned = false;
+  bool is_being_deleted = false;
   bool evicted_for_memory = false;
   // The longest grace period that its specification or a deletion has given it.
   Duration grace = default_grace;

@@ -136,6 +136,7 @@ Pod parse_pod(const json& object, const std::string& name_space) {
 
   pod.grace = std::max(grace_at(spec, "terminationGracePeriodSeconds", default_grace),
                        grace_at(metadata, "deletionGracePeriodSeconds", {}));
+  pod.is_being_deleted = !text_at(metadata, {"deletionTimestamp"}).empty();
   pod.node = text_at(spec, {"nodeName"});
   pod.host_network = field_at(spec, {"hostNetwork"}) == true;
   pod.hostname = pod.host_network ? pod.node : kubelet_hostname(spec, pod.name);

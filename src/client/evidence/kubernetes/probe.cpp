@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "client/base/retry.hpp"
 #include "client/evidence/kubernetes/cluster.hpp"
 #include "client/evidence/kubernetes/matching.hpp"
 #include "client/evidence/kubernetes/rules.hpp"
@@ -26,6 +27,8 @@ constexpr std::chrono::seconds first_list_patience{1};
 constexpr std::chrono::seconds survey_list_pause{10};
 // A read confirms a death for this long, for the jobs that had certainly started before it.
 constexpr std::chrono::seconds confirmation_age_max{5};
+// How long a claim waits for the kubelet to report why it has stopped a worker.
+constexpr std::chrono::seconds stop_cause_patience{3};
 // One request for a single pod costs about as much as listing this many.
 constexpr std::size_t pods_per_request = 50;
 
@@ -57,6 +60,7 @@ class PodCheck {
   std::vector<Evidence> run(std::span<const Worker> workers) {
     judge_all(workers);
     if (how_.confirm) {
+      await_stop_causes(workers);
       // A new list can reveal a vanished pod, whose node is needed next.
       for (int step = 0; step < 2 && fetch_missing_facts(); ++step) judge_all(workers);
       if (verify_deaths(workers)) judge_all(workers);
@@ -124,6 +128,16 @@ class PodCheck {
     facts_.nodes = cluster_.nodes().nodes();
     rulings_.clear();
     for (const Worker& worker : workers) rulings_.push_back(judge(worker));
+  }
+
+  void await_stop_causes(std::span<const Worker> workers) {
+    const Clock::Time latest =
+        begun_.boot + std::min<Clock::Length>(stop_cause_patience, how_.timeout * 2 / 3);
+    while (
+        std::ranges::any_of(rulings_, &PodRuling::awaits_cause) && BootClock::now() < latest &&
+        sleep_until(boot_clock(), BootClock::now() + std::chrono::milliseconds(100), how_.stop)) {
+      judge_all(workers);
+    }
   }
 
   static PodRuling unusable(std::string reason) {

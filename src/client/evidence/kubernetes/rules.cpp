@@ -183,6 +183,12 @@ class PodCase {
     if (finding.is != Is::unrelated && (pod.evicted_for_memory || finding.is_oom_kill)) {
       ruling_.lacked_memory = true;
     }
+    // A deploy marks the pod as deleted before its SIGTERM. The kubelet reports an eviction only
+    // after the containers have ended, which is later than the wrapper's record of the exit.
+    if (finding.is == Is::alive && !pod.is_being_deleted && !ruling_.lacked_memory &&
+        worker_.silence.was_shut_down && worker_.incarnation_state == "exited") {
+      ruling_.awaits_cause = true;
+    }
     // Changes arrive in order, so every pod that is older than this exit has arrived as well.
     if (finding.is == Is::ended) complete_.insert(space.name);
     add(std::move(finding), seen);

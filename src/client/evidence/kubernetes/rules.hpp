@@ -51,6 +51,8 @@ struct PodRuling {
   Sign sign = Sign::none;
   ProbeAnswer answer;
   bool lacked_memory = false;  // see Evidence
+  // The worker has exited after a stop signal, and its pod does not show why yet.
+  bool awaits_cause = false;
   // New or changed sightings, which the caller must record.
   std::vector<PodSighting> record;
   // The nodes that the answer depends on, each with the time after which it must have been read.
