@@ -157,10 +157,15 @@ Pod parse_pod(const json& object, const std::string& name_space) {
   pod.orphaned =
       text_at(condition_of(object, "DisruptionTarget"), {"reason"}) == "DeletionByPodGC" ||
       text_at(status, {"reason"}) == "NodeLost";
-  // The kubelet's message begins "The node was low on resource: memory."
+  // The kubelet's message begins "The node was low on resource: memory." A pod whose containers
+  // exit with status 0 can end as Succeeded, and then has that message only in its condition.
+  const auto names_memory = [](const json& report, const char* reason) {
+    return text_at(report, {"reason"}) == reason &&
+           text_at(report, {"message"}).find("resource: memory") != std::string::npos;
+  };
   pod.evicted_for_memory =
-      text_at(status, {"reason"}) == "Evicted" &&
-      text_at(status, {"message"}).find("resource: memory") != std::string::npos;
+      names_memory(status, "Evicted") ||
+      names_memory(condition_of(object, "DisruptionTarget"), "TerminationByKubelet");
 
   add_containers(field_at(spec, {"containers"}), field_at(status, {"containerStatuses"}),
                  text_at(spec, {"restartPolicy"}), false, pod);
