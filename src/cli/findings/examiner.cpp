@@ -88,7 +88,10 @@ class Examination {
     for (Finding& finding : findings) add(std::move(finding));
   }
 
-  void add_advisory(Finding finding) { add(std::move(finding)).is_advisory = true; }
+  void add_advisory(Finding finding) {
+    finding.is_advisory = true;
+    add(std::move(finding));
+  }
 
   // An outage ends the examination. Any other error hides only one part of it.
   template <typename Read>
