@@ -1276,7 +1276,7 @@ BEGIN
     setting := pg_catalog.current_setting('ql3_preset.worker_0', true);
     worker := CASE WHEN setting OPERATOR(pg_catalog.<>) '' THEN setting::pg_catalog.text[] END;
     IF (worker[1] OPERATOR(pg_catalog.=) pg_catalog.current_setting('application_name'))
-       IS NOT TRUE OR NULL::interval IS NOT NULL AND (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
+       IS NOT TRUE OR NULL::pg_catalog.interval IS NOT NULL AND (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
          pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8) THEN
       worker := ql3_queue_river.ql3_river_worker();
       PERFORM ql3_queue_river.ql3_river_note_queue(NEW, worker[2]) WHERE 'public.river_job'::pg_catalog.regclass IS NOT NULL
@@ -2288,7 +2288,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_note_queue(job record, its_
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
 DECLARE
   period constant text := floor(date_part('epoch', statement_timestamp())
-                                / least(30, date_part('epoch', NULL::interval) / 10)) || ':';
+                                / least(30, date_part('epoch', NULL::pg_catalog.interval) / 10)) || ':';
   marks text := current_setting('ql3_preset.worker_0_queues', true);
   its_name text;
   mark text;
@@ -2488,7 +2488,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_judge_suspect(
   suspect text, idle_for interval, OUT its_queue text, OUT must_stop boolean)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  cutoff constant timestamptz := clock_timestamp() - NULL::interval;
+  cutoff constant timestamptz := clock_timestamp() - NULL::pg_catalog.interval;
   stall record;
 BEGIN
   -- The wrapper did not get the reply, and the worker may have taken a job since.
@@ -2502,7 +2502,7 @@ BEGIN
   -- A worker needs time to reconnect after an outage. One that takes other jobs has only preferred
   -- another queue. No supervisor checks while recovery is paused.
   must_stop := FOUND AND stall.since < cutoff AND stall.seen_at > clock_timestamp() - interval '5 s'
-    AND idle_for > NULL::interval - least(NULL::interval / 2, '10 s')
+    AND idle_for > NULL::pg_catalog.interval - least(NULL::pg_catalog.interval / 2, '10 s')
     AND (SELECT steady_since FROM ql3_queue_river.ql3_river_incarnations WHERE id = suspect) < cutoff
     AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_queue_takes AS t
                      WHERE (worker = suspect OR stall.queue = t.name) AND taken_at > cutoff);
@@ -2554,7 +2554,7 @@ BEGIN
     END IF;
   END LOOP;
 
-  IF NULL::interval IS NOT NULL AND idle_for IS NOT NULL AND NOT stopping THEN
+  IF NULL::pg_catalog.interval IS NOT NULL AND idle_for IS NOT NULL AND NOT stopping THEN
     RETURN QUERY SELECT its_queue, CASE WHEN must_stop THEN 25000::bigint END, NULL::boolean
                    FROM ql3_queue_river.ql3_river_judge_suspect(me.id, idle_for) WHERE its_queue IS NOT NULL;
   END IF;
@@ -2758,7 +2758,7 @@ BEGIN
       END IF;
       -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
       RETURN ql3_queue_river.ql3_river_stop_overdue()
-             || CASE WHEN NULL::interval IS NOT NULL AND call ? 'audits_restarts'
+             || CASE WHEN NULL::pg_catalog.interval IS NOT NULL AND call ? 'audits_restarts'
                      THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', ql3_queue_river.ql3_river_stop_progress((call ->> 'request')::uuid));

@@ -22,12 +22,14 @@ SELECT 'worker_restarted' AS check, format('%s (%s)', host, left(id, 20)) AS sub
  UNION
 SELECT 'restart_failed', queue FROM @home@.@prefix@_vain_restarts() AS r
  WHERE stopped_at + @stall_limit@ + interval '10 s' < now()
-   AND EXISTS (SELECT FROM @home@.@prefix@_due_queues() WHERE queue = r.queue AND due < stopped_at))";
+   AND EXISTS (SELECT FROM @home@.@prefix@_due_queues()
+                WHERE queue = r.queue AND due < stopped_at))";
 
 constexpr const char* restartable_query = R"(
 SELECT 'worker_stalled' AS check, queue AS subject FROM @home@.@prefix@_neglected()
  WHERE greatest(due, taken_at) < @since@
-   AND NOT suspects <@ ARRAY(SELECT worker FROM @home@.@prefix@_queue_takes WHERE taken_at > @since@))";
+   AND NOT suspects <@ ARRAY(SELECT worker FROM @home@.@prefix@_queue_takes
+                              WHERE taken_at > @since@))";
 
 }  // namespace
 

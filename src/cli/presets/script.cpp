@@ -117,7 +117,8 @@ std::string name_array(const std::vector<std::string>& names) {
 }
 
 std::string interval_or_null(Milliseconds length) {
-  return length.count() == 0 ? "NULL::interval" : fmt::format("interval '{} ms'", length.count());
+  if (length.count() == 0) return "NULL::pg_catalog.interval";
+  return fmt::format("interval '{} ms'", length.count());
 }
 
 // What to do where a trigger cannot work.
