@@ -66,10 +66,10 @@ std::string oldest_jobs_query(const Source& source, const SurveyPosition& from) 
   if (source.is_preset && !source.reads_names) {
     return source.jobs_where("s.id = ANY (ARRAY(SELECT id FROM oldest))");
   }
-  return fmt::format(
-      "{} ORDER BY s.lost_at, s.id LIMIT {}",
-      source.reads_names ? source.jobs_where("true", from) : source.jobs_where("true"),
-      oldest_healthy_jobs_max);
+  // With ORDER BY, a plan that sorts would convert the columns of every job to JSON.
+  return fmt::format("{} LIMIT {}",
+                     source.jobs_where("(s.id IN (SELECT id FROM oldest)) IS TRUE", from),
+                     oldest_healthy_jobs_max);
 }
 
 // Adds one batch to the value of ql3_watch.pulls.healthy.
