@@ -1,6 +1,7 @@
 // Finds the queues' tables and the installed presets, and pairs them.
 #include <algorithm>
 #include <cctype>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -49,6 +50,14 @@ SELECT n.nspname, f.proname = $2::name, pg_catalog.pg_get_userbyid(f.proowner),
    AND pg_catalog.oidvectortypes(f.proargtypes)
        = 'text, text, timestamp with time zone, text, jsonb'
  ORDER BY 2, 1)";
+
+// Those of the presets $1 whose trace, in $2, names a table or a function.
+constexpr const char* traced_presets_query = R"(
+SELECT DISTINCT preset
+  FROM ROWS FROM (pg_catalog.unnest($1::name[]), pg_catalog.unnest($2::name[])) AS t (preset, name)
+ WHERE EXISTS (SELECT FROM pg_catalog.pg_class WHERE relname = name
+               UNION ALL SELECT FROM pg_catalog.pg_proc WHERE proname = name OFFSET 0)
+ ORDER BY 1)";
 
 struct FoundTable {
   Queue queue;
@@ -202,6 +211,23 @@ std::vector<Queue> declared_queues(Connection& connection, const Preset& preset,
   return found;
 }
 
+// Loading a preset and searching for its tables costs far more than this.
+std::vector<Preset> load_traced_presets(Connection& connection) {
+  std::vector<std::string> names, traces;
+  for (const std::string& name : preset_names()) {
+    std::ranges::move(preset_traces(name), std::back_inserter(traces));
+    names.resize(traces.size(), name);
+  }
+  const Parameter parameters[] = {array_parameter(names), array_parameter(traces)};
+  const Result rows = connection.query(traced_presets_query, parameters, detection_limit);
+  std::vector<Preset> presets;
+  presets.reserve(rows.rows());
+  for (int row = 0; row < rows.rows(); ++row) {
+    presets.push_back(load_preset(std::string(rows.text(row, 0))));
+  }
+  return presets;
+}
+
 }  // namespace
 
 std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
@@ -235,8 +261,7 @@ std::vector<Queue> detect_queues(Connection& connection, const Preset& preset) {
 std::vector<Queue> detect_queues(Connection& connection) {
   const std::vector<Queue> attached = attached_tables(connection);
   std::vector<Queue> all;
-  for (const std::string& name : preset_names()) {
-    const Preset preset = load_preset(name);
+  for (const Preset& preset : load_traced_presets(connection)) {
     std::vector<Queue> found = preset.declared ? declared_queues(connection, preset, attached)
                                                : detect_queues(connection, preset);
     // A name such as "jobs" says nothing unless the table has all the library's columns.

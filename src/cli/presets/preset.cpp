@@ -24,9 +24,13 @@ namespace {
 
 std::string form_folder(Form form) { return form == Form::trigger ? "trigger/" : "column/"; }
 
-bool has_file(const std::string& path) {
+const std::vector<std::string>& installed_files() {
   static const std::vector<std::string> files = preset_files();
-  return std::ranges::binary_search(files, path);
+  return files;
+}
+
+bool has_file(const std::string& path) {
+  return std::ranges::binary_search(installed_files(), path);
 }
 
 // The file with the lines of each file that it includes.
@@ -47,7 +51,7 @@ std::string read_with_includes(const std::string& path, Form form) {
   return text;
 }
 
-// Detection loads every preset, and they share most of their files.
+// The presets share most of their files.
 std::string read_template(const std::string& path, Form form) {
   static std::recursive_mutex mutex;
   static std::map<std::pair<std::string, Form>, std::string> known;
@@ -229,11 +233,18 @@ std::string common_template(const std::string& name, Form form) {
 
 std::vector<std::string> preset_names() {
   std::vector<std::string> names;
-  for (const std::filesystem::path file : preset_files()) {
+  for (const std::filesystem::path file : installed_files()) {
     if (!file.has_parent_path() && file.extension() == ".sql") names.push_back(file.stem());
   }
   std::sort(names.begin(), names.end());
   return names;
+}
+
+std::vector<std::string> preset_traces(const std::string& name) {
+  const std::string text = read_preset_file(name + ".sql");
+  Preset preset;
+  std::ranges::replace_copy(name, std::back_inserter(preset.kind), '-', '_');
+  return {header_text(text, "Table"), header_text(text, "Transition"), preset.requeue_name()};
 }
 
 Preset load_preset(const std::string& name, Form form) {

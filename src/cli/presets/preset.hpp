@@ -64,6 +64,9 @@ std::string common_template(const std::string& name, Form form = Form::trigger);
 // Sorted.
 std::vector<std::string> preset_names();
 
+// The names of the preset's job table and transitions. A database without any has no such queue.
+std::vector<std::string> preset_traces(const std::string& name);
+
 // Ignores case and separators. Throws std::invalid_argument, which lists the known names. A preset
 // without a column form is returned in its trigger form.
 Preset load_preset(const std::string& name, Form form = Form::trigger);

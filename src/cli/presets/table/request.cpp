@@ -14,6 +14,7 @@
 #include "cli/presets/table/installed.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "client/input/names.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
 
@@ -36,6 +37,7 @@ std::string kind_from_name(const std::string& name) {
 // The names of a hand-written preset's objects would be the table's too.
 bool is_reserved_kind(const std::string& kind) {
   return kind == "dispatch" || std::ranges::any_of(preset_names(), [&](const std::string& name) {
+           if (!input::same_name(name, kind)) return false;
            const Preset preset = load_preset(name);
            return !preset.declared && preset.kind == kind;
          });
