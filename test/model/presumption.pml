@@ -4,6 +4,9 @@
  * The wrapper may be cut off, and its sessions may close. Replies and verdicts may be delayed. The
  * database may step its clock, or fail over to a standby that lacks the latest commits.
  *
+ * Silence is measured on the route's clock (routes.sql), so any wrapper may take the next turn. Test
+ * connections only hold a presumption back, and are left out.
+ *
  *   only_after_silence  the job is requeued only while the wrapper has really been silent for as
  *                       long as a rule demands
  *   overlap_ends        once the wrapper has renewed after a requeue, its worker does not run
@@ -22,6 +25,7 @@ bit only_after_silence, overlap_ends, no_needless_kill, later_job_stays, no_mass
 #define CLOSED 2
 #define SILENT 4
 #define OLD 5
+#define least(a, b) (a < b -> a : b)
 #define older(age) age = (age < OLD -> age + 1 : age)
 
 mtype = { idle, granted, forfeit };
@@ -35,18 +39,22 @@ bit renewed_after_requeue;
 
 /* The database. */
 bit presumed, forfeited, job_is_later, other_server;
-bit closed;
-byte row_age, closed_age, witness_age, steady_age;
-bit standby_lags, standby_presumed, new_server, server_fault;
+byte row_age, turn_age, running_age; /* since the renewal, the last turn and the last standstill */
+bit noted, closed;                   /* a witness has stored a reading of the route's clock */
+byte silent_for, closed_for;         /* how far that clock has advanced since */
+bit standby_lags, standby_presumed, shared_break, server_fault;
 
 /* The supervisor. */
 bit has_verdict;
 
 inline advance_server_clock() {
   older(row_age);
-  older(steady_age);
-  if :: closed -> older(closed_age) :: else fi;
-  witness_age = (witness_age <= GAP -> witness_age + 1 : witness_age)
+  older(running_age);
+  turn_age = (turn_age <= GAP -> turn_age + 1 : turn_age)
+}
+
+inline erase_readings() {
+  noted = 0; silent_for = 0; closed = 0; closed_for = 0
 }
 
 byte stepped;
@@ -84,7 +92,10 @@ active proctype world() {
   :: d_step { !outage && !killed ->
        printf("MSC: the database commits a renewal\n");
        has_session = 1;
-       silence = 0; row_age = 0; closed = 0; closed_age = 0;
+       silence = 0; row_age = 0; shared_break = 0;
+#ifndef KEEP_READINGS
+       erase_readings();
+#endif
 #ifdef KILL_WHEN_PRESUMED
        reply = (presumed || forfeited -> forfeit : granted);
 #else
@@ -107,19 +118,20 @@ active proctype world() {
   /* The witness. */
   :: d_step { !outage ->
        printf("MSC: the witness renews, and takes its turn\n");
-#ifndef NO_STEADY_RULE
-       if :: witness_age > GAP || new_server -> steady_age = 0 :: else fi;
+#ifndef NO_STANDSTILL
+       if :: turn_age > GAP -> turn_age = 0; running_age = 0 :: else fi;
 #endif
-       witness_age = 0;
-       new_server = 0;
+       silent_for = (noted -> least(silent_for + turn_age, OLD) : least(row_age, running_age));
+       closed_for = (closed -> least(closed_for + turn_age, OLD) : 0);
+       noted = 1;
+       turn_age = 0;
 #ifdef CLOSED_WITH_SESSION
        closed = row_age > 0;
 #else
-       closed = !has_session;
+       closed = !has_session && !shared_break;
 #endif
        if
-       :: !in_force && ((row_age >= SILENT && steady_age >= SILENT) ||
-                        (closed_age >= CLOSED && steady_age >= CLOSED && steady_age > row_age)) ->
+       :: !in_force && (silent_for >= SILENT || closed_for >= CLOSED) ->
           printf("MSC: and presumes the wrapper dead\n");
 #ifdef COMMON
           assert(no_mass_presumption);
@@ -154,7 +166,7 @@ active proctype world() {
   :: d_step { !renewal_due ->
        printf("MSC: an outage begins or ends\n");
        outage = !outage;
-       new_server = 1; /* the witness has a new connection */
+       shared_break = 1;
        has_session = has_session && !outage }
 #else
   :: d_step { has_session -> printf("MSC: all sessions close\n"); has_session = 0 }
@@ -165,8 +177,8 @@ active proctype world() {
        server_fault = 1; standby_lags = 1; standby_presumed = presumed }
   :: d_step { standby_lags ->
        printf("MSC: the standby is promoted\n");
-       standby_lags = 0; presumed = standby_presumed; other_server = 1; new_server = 1;
-       has_session = 0; row_age = OLD; closed = 0; closed_age = 0 }
+       standby_lags = 0; presumed = standby_presumed; other_server = 1; shared_break = 1;
+       has_session = 0; row_age = OLD; turn_age = GAP + 1; erase_readings() }
 #else
   :: d_step { !server_fault -> step_clock(GAP) }
   :: d_step { !server_fault -> step_clock(OLD) }
