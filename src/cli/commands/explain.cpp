@@ -11,6 +11,7 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/unmirrored.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
@@ -138,6 +139,22 @@ void print_obstacles(const std::vector<oncall::Row>& rows) {
   fmt::print("\nFor its history and ql3's internal state, add --verbose.\n");
 }
 
+// Under --control, the extension does not know which requeues the queue's database has declined.
+std::string explain_details_query(Connection& connection) {
+  std::string text = "text";
+  const std::string history = oncall::history_of(connection);
+  if (history != "ql3.history" && oncall::can_read_history(connection)) {
+    text = fmt::format(R"(
+        CASE WHEN topic = 'judged' AND NOT EXISTS (
+               SELECT FROM {} WHERE kind = $1 AND id = $2
+                  AND text ~ (', concluded, version ' || version::text || '(:|$)'))
+             THEN pg_catalog.replace(text, ', concluded, version ', ', stale, version ')
+             ELSE text END)",
+                       history);
+  }
+  return fmt::format("SELECT topic, {}, command FROM ql3.ql3_explain($1::text, $2::text)", text);
+}
+
 int explain(const ExplainOptions& options) {
   ConnectionOptions looking = connection_to(options.database);
   looking.read_write = false;  // a standby explains too
@@ -146,11 +163,11 @@ int explain(const ExplainOptions& options) {
       options.kind == "dispatch"
           ? brief_dispatches(connection, options.id)
           : std::vector{with_fences(brief_job(connection, options), options.kind)};
+  const std::string details_query = explain_details_query(connection);
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const Briefing& briefing : briefings) {
-    const std::vector<oncall::Row> rows = oncall::fetch(
-        connection, "SELECT topic, text, command FROM ql3.ql3_explain($1::text, $2::text)",
-        {options.kind, briefing.id});
+    const std::vector<oncall::Row> rows =
+        oncall::fetch(connection, details_query, {options.kind, briefing.id});
     if (!options.database.json) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);

@@ -106,6 +106,8 @@ def decline_requeue(site, *options):
     application.rows("UPDATE tasks SET status = 'failed' WHERE name = 'job'; COMMIT")
     site.ok(until(lambda: "no record of a requeue" in site.ql3("explain", site.kind, site.ids["job"], *options), "the result"),
             "explain has no requeue")
+    details = site.ql3("explain", site.kind, site.ids["job"], "--json", *options)
+    site.ok(", stale, " in details and ", concluded, " not in details, "nor have its details", details)
 
 
 SENDS_VERDICTS = (only("tasks", because="the verdict's way to the queue is the same for every source"),
@@ -127,6 +129,7 @@ def requeue_is_declined_under_control(site):
     site.await_state("other", "waiting")
     make_due(site, "1 day")
     decline_requeue(site, "--dsn", dsn)
+    site.has(site.ql3("explain", site.kind, site.ids["other"], "--json", "--dsn", dsn), ", concluded, ", "a confirmed requeue is kept")
 
 
 @scenario(only("tasks", because="a recorded exit is the same for every source"))
