@@ -60,9 +60,9 @@ std::string diagnosis_headline(const findings::Report& report) {
       fmt::format("queue{} {}", kinds.size() > 1 ? "s" : "", fmt::join(kinds, ", "));
   if (kinds.empty()) queues = "no queue seen";
   if (kinds.size() > named_max) queues = fmt::format("{} queues", kinds.size());
-  return fmt::format(
-      "database {}, {}, {}", report.database, queues,
-      report.watcher_seen ? "watcher seen " + oncall::ago(report.watcher_seen) : "no watcher seen");
+  std::string watcher = report.sees_watchers ? "no watcher seen" : "watchers not checked";
+  if (report.watcher_seen) watcher = "watcher seen " + oncall::ago(report.watcher_seen);
+  return fmt::format("database {}, {}, {}", report.database, queues, watcher);
 }
 
 void print_diagnosis_text(findings::Report report, const std::string& dsn) {

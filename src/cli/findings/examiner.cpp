@@ -127,10 +127,10 @@ class Examination {
     report_.database = server[0];
     is_read_only_ = server.flag(1);
     sessions_ = read_sessions(connection);
-    sees_watchers_ = attempt(nullptr, "the watchers", [&] {
+    report_.sees_watchers = attempt(nullptr, "the watchers", [&] {
       supervision_ = read_supervision(connection, hidden_registries_);
     });
-    if (sees_watchers_ && !hidden_registries_.empty()) {
+    if (report_.sees_watchers && !hidden_registries_.empty()) {
       add_advisory(failure("other_owner", fmt::format("cannot see the queues of another role ({})",
                                                       hidden_registries_.front())));
     }
@@ -141,7 +141,7 @@ class Examination {
       if (is_covered(kind) && std::ranges::count(report_.kinds, kind) == 0)
         examine_view(reader, kind);
     }
-    if (report_.kinds.empty() && sees_watchers_) {
+    if (report_.kinds.empty() && report_.sees_watchers) {
       add_advisory(failure("no_queue", "no queue was found in this database",
                            "run ql3 watch, which suggests the options for a table of your own"));
     }
@@ -189,7 +189,7 @@ class Examination {
       return;
     }
     const bool may_be_hidden = !supervision.seen && !hidden_registries_.empty();
-    if (!sees_watchers_ || may_be_hidden) return;
+    if (!report_.sees_watchers || may_be_hidden) return;
     oncall::KindCounts& counts = *(counts_[kind] = &watched_counts_[kind]);
     try {
       if (supervision.watched && supervision.watched->is_damaged) {
@@ -361,7 +361,6 @@ class Examination {
   Connection* const control_;
   JobSource jobs_;
   bool is_read_only_ = false;
-  bool sees_watchers_ = false;
   std::vector<Session> sessions_;
   std::vector<std::string> hidden_registries_;
   std::map<std::string, Supervision> supervision_;

@@ -29,6 +29,8 @@ constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
 constexpr Clock::Length resting_period = std::chrono::seconds(5);
 constexpr Clock::Length resting_pull_pause = std::chrono::seconds(15);
 constexpr Clock::Length backlog_life = std::chrono::seconds(1);
+// A migration's lock can fail a read or two, which must not show the watcher as stopped.
+constexpr Clock::Length brief_failure_max = std::chrono::seconds(5);
 
 // A long pull is followed by a rest, also if it failed: the queue's server may be overloaded.
 Clock::Time next_pull(Clock::Time started) {
@@ -315,7 +317,8 @@ Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
 
 void Synchronizer::report_failure(Tracked& kind, const std::string& reason) {
   kind.due = std::max(kind.due, BootClock::now() + pull_pause_min);
-  kind.sharing.set_readable(false);
+  if (kind.failure.empty()) kind.failing_since = BootClock::now();
+  kind.sharing.set_readable(BootClock::now() < kind.failing_since + brief_failure_max);
   if (std::exchange(kind.failure, reason) != reason) {
     log::error("{}: cannot read the queue: {}", kind.source.kind, reason);
   }

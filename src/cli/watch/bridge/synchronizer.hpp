@@ -46,6 +46,7 @@ class Synchronizer {
     std::int64_t pulled_version = -1;  // of the results
     std::int64_t pulled_census = -1;   // its version before the last pull
     std::string failure;
+    Clock::Time failing_since;
     bool is_unreachable = false;  // that failure was not a server's reply
     std::atomic<bool> has_unmirrored_jobs = false;
     std::atomic<bool> is_detached = false;
