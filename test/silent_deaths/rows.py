@@ -330,6 +330,9 @@ def password_rotated_and_sessions_lost(rig):
     rig.host("fresh", "idle")
     rig.expect_rerun("closed")
     rig.check(victim.poll() is None, "the wrapper cannot learn of it")
+    # The database has no sign of the first run, so the label is all that ql3 can show.
+    rig.check("presumed dead" in rig.world().run("explain", "jobs", "1")[1], "explain says that the requeue rests on a presumption")
+    victim.vanish()
 
 
 @row(20)
@@ -443,8 +446,23 @@ def worker_returns_before_wrapper(rig):
 
 
 @row()
+def worker_returns_after_the_requeue(rig):
+    """Its wrapper stays away, so nothing ends the first run. The check against the truth expects a failure."""
+    rig.open()
+    victim = rig.cast(wrapper_route=rig.route())
+    victim.route.refuse()
+    victim.wrapper_route.refuse()
+    victim.lose_sessions()
+    rig.event()
+    rig.expect_rerun("closed")
+    victim.route.restore()
+    until(lambda: victim.column("worker_active_at > renewed_at + interval '6 s'"), "the worker's return")
+
+
+@row()
 def several_queues(rig):
     rig.open().add_queue("mails")
+    rig.excused.add("no_watcher")  # the supervisor is older than that queue
     victim = rig.cast()
     victim.pause()
     rig.event()

@@ -79,6 +79,7 @@ Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
           .forking_fix = is_set("hides_children") ? forking_fix(queue) : "",
           .refusal = text_of(whole, "refusal"),
           .is_outlived = row.at("is_outlived") == true,
+          .has_lost_jobs = is_set("forfeited"),
           .has_own_pool = is_set("has_own_pool")};
 }
 

@@ -29,6 +29,7 @@ struct Wrapper {
   std::string forking_fix = {};  // empty unless the death of a child may go unnoticed
   std::string refusal = {};      // why its last test connection failed: "login" or "connection"
   bool is_outlived = false;      // it is silent, and its worker has just sent a statement
+  bool has_lost_jobs = false;    // they were requeued while it was presumed dead
   bool has_own_pool = false;     // its pooler runs on its own host
 };
 

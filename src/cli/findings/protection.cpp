@@ -33,6 +33,10 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   if (!wrapper.presume_after) return std::nullopt;
   const std::string harm = fmt::format("its jobs start twice after {} without a statement",
                                        oncall::duration_text(*wrapper.presume_after));
+  if (wrapper.is_outlived && wrapper.has_lost_jobs) {
+    return failure("runs_twice", "was presumed dead and its jobs were requeued, but it still runs",
+                   "restart it, because its wrapper cannot connect to learn of that");
+  }
   if (wrapper.is_outlived) {
     return warning("wrapper_locked_out",
                    "its wrapper cannot connect while the worker can, so " + harm,

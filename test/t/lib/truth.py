@@ -28,6 +28,10 @@ class Job:
     def is_orphaned(self):
         return self.state == "running" and self.starts and not self.live
 
+    def course(self):
+        """Two live runs take turns in the log, which adds no start."""
+        return self.state, self.deaths, set(self.starts) if len(self.live) > 1 else self.starts
+
     def may_have_returned(self):
         return len(self.starts) > 1 or self.deaths > (self.state == "failed") or self.state == "waiting"
 
@@ -165,7 +169,7 @@ def commands_fault(world):
         before = world.jobs()
         status, said = world.run(words[0], *(["--yes"] if words[0] == "requeue" else []), *words[1:])
         after = world.jobs()
-        changed = [key for key, job in before.items() if job.state == "running" and (after[key].state, after[key].starts) != (job.state, job.starts)]
+        changed = [key for key, job in before.items() if job.state == "running" and after[key].course() != job.course()]
         if words[0] == "explain":
             lines += said.splitlines()
         if status not in (0, 1) or any(before[key].live for key in changed) or (words[0] == "requeue" and status == 0 and not changed):
