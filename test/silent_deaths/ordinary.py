@@ -176,6 +176,7 @@ def pause_with_lock_and_no_supervisor(rig):
 def pause_with_lock_and_recovery_paused(rig):
     victim = rig.open().cast("locks")
     rig.ql3("pause", "jobs", "--reason", "a test")
+    rig.excused.add("paused")
     presumed_without_a_requeue(rig, victim)
 
 
