@@ -44,6 +44,11 @@ bool start_cancel_request(PGconn* connection) {
 
 void cancel_abandoned_statements() { cancels_abandoned = true; }
 
+bool cancels_through_pooler(const pg_conn* connection) {
+  // PgBouncer announces a random number as the process ID. Those of Linux have at most 22 bits.
+  return cancels_abandoned && static_cast<unsigned>(PQbackendPID(connection)) > 1U << 22U;
+}
+
 void end_abandoned_statement(pg_conn* connection) {
   if (!cancels_abandoned || !start_cancel_request(connection)) return;
   // A pooler passes the request on only while its client is still connected.

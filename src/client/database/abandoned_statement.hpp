@@ -14,8 +14,12 @@ inline constexpr char standby_wait_ended[] =
 // For the whole process. It adds up to a second to a call that times out.
 void cancel_abandoned_statements();
 
-// Does nothing unless the above was called. Close the connection afterwards, because the request
-// may still arrive.
+// Whether a cancel request would go to a pooler. PgBouncer 1.18 to 1.20 can crash on one that a
+// slow server holds up, so it must be sent only where a commit can wait for a standby.
+bool cancels_through_pooler(const pg_conn* connection);
+
+// Does nothing without cancel_abandoned_statements(). Close the connection afterwards, because the
+// request may still arrive.
 void end_abandoned_statement(pg_conn* connection);
 
 }  // namespace ql3

@@ -106,7 +106,20 @@ struct Connection::Link {
     return {owner.link_->server_encoding(), lookup};
   }
 
+  static void establish(Connection& owner, Clock::Length limit, const char* encoding) {
+    const Clock::Time until = BootClock::now() + limit;
+    owner.link_ = std::make_unique<Link>(open_libpq(owner.options_, limit, encoding));
+    bool may_cancel = true;
+    if (cancels_through_pooler(owner.link_->connection)) {
+      constexpr const char* standbys =
+          "SELECT pg_catalog.current_setting('synchronous_standby_names')";
+      may_cancel = !Result(exchange(owner, standbys, {}, until)).text(0, 0).empty();
+    }
+    owner.link_->may_cancel = may_cancel;
+  }
+
   PGconn* connection;
+  bool may_cancel = false;
   // The server sends and expects text in its own encoding.
   bool converts_in_client = false;
   int own_backend = -1;  // not known yet
@@ -133,9 +146,7 @@ Connection::Endpoint Connection::endpoint() const {
   return {0, std::string(PQhost(link_->connection)) + "/.s.PGSQL." + PQport(link_->connection)};
 }
 
-void Connection::connect(Clock::Length limit) {
-  link_ = std::make_unique<Link>(open_libpq(options_, limit, "UTF8"));
-}
+void Connection::connect(Clock::Length limit) { Link::establish(*this, limit, "UTF8"); }
 
 void Connection::send(const char* statement, std::span<const Parameter> parameters) {
   std::vector<const char*> values;
@@ -174,7 +185,7 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
   for (;;) {
     while (PQisBusy(connection) != 0) {
       if (!link_->wait(POLLIN, until)) {
-        end_abandoned_statement(connection);
+        if (link_->may_cancel) end_abandoned_statement(connection);
         throw lost(silent);
       }
       if (PQconsumeInput(connection) == 0 && PQisBusy(connection) != 0) throw lost(broken);
@@ -263,7 +274,7 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
     // One unconvertible row may have failed the statement, which was rolled back. Repeat it with
     // the server's conversion turned off. Reconnect for that: SET would stay in a pooled session.
     drop();
-    link_ = std::make_unique<Link>(open_libpq(options_, limit, "SQL_ASCII"));
+    Link::establish(*this, limit, "SQL_ASCII");
     link_->converts_in_client = true;
   }
   const input::Transcoder transcoder = Link::transcoder(*this, until);
