@@ -25,6 +25,8 @@ jobs:
             targets: check-world
           - image: debian:12
             targets: check-matrix check-model
+          - image: debian:12
+            targets: check-portable
           # Compiles every source separately, which finds missing includes.
           - image: debian:12
             targets: DEV=1 check-unit
