@@ -19,6 +19,7 @@ def in_rules(old, new):
 
 
 NO_RETURNS = in_rules("r.returned_at > i.renewed_at", "false")
+NO_RESTART = in_rules("late.pooled) IS TRUE;", "late.pooled) AND false;")
 NO_PROOF = in_rules("can_test AND NOT me.has_entered OR late.is_refused", "false")
 ANY_ROUTE = ("incarnation_attend", "CASE WHEN direct AND", "CASE WHEN")
 
@@ -40,8 +41,9 @@ GUARDS = {
     "pooled_witness": ("pooler_down_45s", True, without(in_rules("(me.pooled OR NOT i.pooled)", "true"),
                                                         ("advance_clocks", "pooled <= me.pooled", "true"))),
     "estimated_slot": ("old_witness_at_connection_limit", True, without(in_rules("locked_out := seems_full", "locked_out := false"))),
-    "test_connection": ("reserved_slots_45s", True, without(NO_PROOF)),
-    "failed_test": ("slow_return_after_a_full_server_45s", True, without(in_rules("late.pooled) IS TRUE;", "late.pooled) AND false;"))),
+    # While the server stays full, either use of the test connections is enough.
+    "test_connection": ("reserved_slots_45s", True, without(NO_PROOF, NO_RESTART)),
+    "failed_test": ("slow_return_after_a_full_server_45s", True, without(NO_RESTART)),
     "series_of_tests": ("login_allowed_before_the_retry", True, without(in_rules("route.first_entry >= interval '4 s'", "route.first_entry >= '0'"))),
     "window": ("reset_under_a_long_time_14s", True, without(("closed_window", "(pg_catalog./) 10", "(pg_catalog./) 1000"))),
     "only_for_a_requeue": ("pause_with_lock_and_no_supervisor", True, without(("incarnation_doomed", "IF late.presumption_used", "IF true"),
