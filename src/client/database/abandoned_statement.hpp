@@ -11,7 +11,7 @@ namespace ql3 {
 inline constexpr char standby_wait_ended[] =
     "canceling wait for synchronous replication: the commit may not have been replicated";
 
-// For the whole process. It adds up to a second to a call that times out.
+// For the whole process. It adds up to two seconds to a call that times out.
 void cancel_abandoned_statements();
 
 // Whether a cancel request would go to a pooler. PgBouncer 1.18 to 1.20 can crash on one that a

@@ -118,8 +118,22 @@ struct Connection::Link {
     owner.link_->may_cancel = may_cancel;
   }
 
+  // Patroni names a standby while sessions are open. Asking only now would not do, because the
+  // waiting commits may have filled the pool.
+  bool should_cancel(const ConnectionOptions& options) const {
+    if (!may_cancel.has_value()) return false;
+    if (*may_cancel) return true;
+    try {
+      Connection other(options);
+      other.connect(std::chrono::seconds(1));
+      return other.link_->may_cancel == true;
+    } catch (const StoreError&) {
+      return false;
+    }
+  }
+
   PGconn* connection;
-  bool may_cancel = false;
+  std::optional<bool> may_cancel;  // empty while it is being established
   // The server sends and expects text in its own encoding.
   bool converts_in_client = false;
   int own_backend = -1;  // not known yet
@@ -185,7 +199,7 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
   for (;;) {
     while (PQisBusy(connection) != 0) {
       if (!link_->wait(POLLIN, until)) {
-        if (link_->may_cancel) end_abandoned_statement(connection);
+        if (link_->should_cancel(options_)) end_abandoned_statement(connection);
         throw lost(silent);
       }
       if (PQconsumeInput(connection) == 0 && PQisBusy(connection) != 0) throw lost(broken);
