@@ -17,8 +17,8 @@ WORK = Path(os.environ.get("QL3_TMP", f"{ROOT}/build/t"))
 PG_CONFIG = f"/{os.readlink(PGROOT / 'bin')}/pg_config"
 
 
-def attempt(*command, stdin="", **options):
-    return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=900, check=False, **options)
+def attempt(*command, stdin="", timeout=900, **options):
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=timeout, check=False, **options)
 
 
 def output(*command, **options):
@@ -43,8 +43,8 @@ def released_commits():
 
 
 def build(commit):
-    """The release's source tree, with its ql3.so."""
-    return Path(output(HERE / "build", commit, PG_CONFIG).strip())
+    """The release's source tree, with its ql3.so. Other tests can starve the compiler, so only the runner limits its time."""
+    return Path(output(HERE / "build", commit, PG_CONFIG, timeout=None).strip())
 
 
 def has_fleet(commit):
@@ -53,7 +53,7 @@ def has_fleet(commit):
 
 
 def build_cli(commit):
-    return Path(output(HERE / "build", commit, PG_CONFIG, "cli").strip(), "build/bin/ql3")
+    return Path(output(HERE / "build", commit, PG_CONFIG, "cli", timeout=None).strip(), "build/bin/ql3")
 
 
 class Database:
