@@ -115,7 +115,9 @@ class Deployment(contextlib.AbstractContextManager):
     def running(self, version, *words, **options):
         """A watcher or a supervisor."""
         process = self.start(version, *words, **options)
-        until(lambda: any(word in process.output() for word in ("pass 1:", "first check ")) or process.poll() is not None, "the first pass")
+        # On a loaded server, the upgrade of each preset may be retried for a minute.
+        tap.until(lambda: any(word in process.output() for word in ("pass 1:", "first check ")) or process.poll() is not None,
+                  "the first pass", limit=90 * len(self.kinds), pause=0.2)
         assert process.poll() is None, f"{version.name}: ql3 {words} exited: {process.output()[-1000:]}"
         yield process
         process.terminate()
