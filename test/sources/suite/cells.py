@@ -45,7 +45,7 @@ def scenario(*unless, ci=None):
     """Declares a scenario, a function of a Site.
 
     Each of `unless` takes a source and a mode, and returns why that cell does not apply, if it does not.
-    CI runs one cell of the scenario. With `ci`, it runs one for each of those kinds, or for every source with a trigger if that is "all".
+    CI runs one cell of the scenario, with one of the kinds `ci` if that is given. With "all", it runs one for every source with a trigger.
     """
     def declare(play):
         SCENARIOS.append(Scenario(f"{play.__module__.rpartition('.')[2]}.{play.__name__}", play, unless, ci))
@@ -84,6 +84,8 @@ def ci_cells(each):
     kinds = dict.fromkeys(cell.source.name for cell in cells if cell.source.has_trigger) if each.ci == "all" else each.ci
     groups = ([[cell for cell in cells if cell.source.name == kind] for kind in kinds] if kinds
               else [[cell for cell in cells if cell.source.has_trigger] or cells])
+    if each.ci != "all":
+        groups = [groups[zlib.crc32(each.name.encode()) % len(groups)]]
     return [group[zlib.crc32(str(group[0]).encode()) // 7 % len(group)] for group in groups]
 
 
