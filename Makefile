@@ -132,9 +132,9 @@ check: deps-check ## run the quick tests: static, unit, regress, isolation, quic
 	+@$(again) $(parallel) pgroot units
 	@test/run static unit regress isolation quick
 
-check-world: deps-world ## run CI's tests: all but the packages and the long campaigns
+check-world: deps-world ## run CI's tests: all but the sanitizers, the packages and the long campaigns
 	+@$(again) $(parallel) pgroot units tools
-	@test/run static unit regress isolation t lint sanitize
+	@test/run static unit regress isolation t lint
 
 check-static: pgroot ## static checks of sources and exported symbols
 check-lint: deps-lint ## clang, clang-tidy, cppcheck, ruff, mypy, shellcheck and actionlint
@@ -200,7 +200,7 @@ release: ## set the version, test it, and print the remaining steps (VERSION=1.2
 	@test/tools/release '$(VERSION)'
 	+@$(again) $(parallel) pgroot
 	@test/run static regress
-	@printf '%s\n' '' 'The version is now $(VERSION). Review CHANGELOG.md and "git diff HEAD", and then:' '  make check-world check-portable' \
+	@printf '%s\n' '' 'The version is now $(VERSION). Review CHANGELOG.md and "git diff HEAD", and then:' '  make check-world check-sanitize check-portable' \
 		'  git add -A && git commit -m "Release $(VERSION)" && git tag -a v$(VERSION) -m "ql3 $(VERSION)"' \
 		'  make dist                       # the archive, for https://manager.pgxn.org' \
 		'  git push --follow-tags'

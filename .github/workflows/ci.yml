@@ -26,7 +26,7 @@ jobs:
           - image: debian:12
             targets: check-matrix check-model
           - image: debian:12
-            targets: check-portable
+            targets: check-portable check-sanitize
           # Compiles every source separately, which finds missing includes.
           - image: debian:12
             targets: DEV=1 check-unit
