@@ -173,6 +173,8 @@ def named_queue_has_no_worker(site):
     else:
         make_due(site, "-1 day")
     site.db.rows(MOVE[site.kind])
+    if site.kind == "db_scheduler":  # the task's name is part of the key
+        site.ids["next"] = "(forgotten,next)"
     level = "fail" if site.source.has_trigger or not site.source.is_table else "warn"
     found = [each["subject"] for check, each in checks(site, level, "--max-wait", "1h").items() if check.startswith("waiting")]
     site.same(found, ["forgotten"], "a take in another queue hides no stall")

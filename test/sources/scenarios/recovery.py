@@ -35,7 +35,8 @@ def idle_worker_is_woken(site):
 @scenario()
 def expired_lease(site):
     site.supervise()
-    victim = site.hold("victim", "lost", options=("--lease", "10s"))
+    # On this host, the process probe would find the end of Solid Queue's worker first.
+    victim = site.hold("victim", "lost", options=("--lease", "10s"), host="far" if site.kind == "solid_queue" else None)
     site.hold("survivor", "kept", options=("--lease", "10s", "--no-freeze"))
     until(lambda: site.incarnation(victim, "freezes"), "the first renewal")
     victim.vanish()
