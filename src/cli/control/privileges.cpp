@@ -17,6 +17,8 @@ constexpr const char* login_excess_query =
 }  // namespace
 
 std::string login_obstacle(Connection& queue, const std::string& owner) {
+  // The usual case needs no search of the catalogs.
+  if (query_pinned(queue, "SELECT session_user").text(0, 0) == owner) return {};
   const Result excess = query_pinned(
       queue, fill_script(login_excess_query, {{"owner_name", presets::sql_literal(owner)}}));
   if (excess.rows() == 0) return {};

@@ -13,7 +13,6 @@
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/waiting.hpp"
-#include "cli/presets/damage.hpp"
 
 namespace ql3::cli::findings {
 
@@ -270,7 +269,7 @@ class Examination {
       add_advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind));
       return true;
     }
-    const std::string damage = presets::find_damage(reader.connection(), queue);
+    const std::string damage = reader.damage(queue);
     if (damage.empty()) return true;
     const bool is_harmless =
         damage.ends_with("recovery continues") || damage.ends_with("recovery is slow");

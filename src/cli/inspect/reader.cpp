@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/control/privileges.hpp"
+#include "cli/presets/damage.hpp"
 #include "cli/presets/inspection.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/registration.hpp"
@@ -50,25 +51,47 @@ const std::vector<presets::Queue>& QueueReader::queues() {
     return queue.installed_revision == 0 && !queue.has_columns;
   });
   obstacles_.clear();
+  owned_tables_.clear();
   expires_ = BootClock::now() + detection_age_max;
   return queues_;
 }
 
 bool QueueReader::owns_table(const presets::Queue& queue, const std::string& schema,
                              const std::string& name) {
-  const Parameter parameters[] = {schema, name, queue.owner};
-  return connection_
-             .query(
-                 "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n"
-                 " WHERE n.oid = c.relnamespace AND n.nspname = $1::name AND c.relname = $2::name"
-                 " AND c.relkind IN ('r', 'p') AND pg_catalog.pg_get_userbyid(relowner) = $3::name",
-                 parameters, inspection_limit)
-             .rows() > 0;
+  const std::vector<Parameter> table = {schema, name, queue.owner};
+  if (owned_tables_.contains(table)) return true;
+  const Result found = connection_.query(
+      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n"
+      " WHERE n.oid = c.relnamespace AND n.nspname = $1::name AND c.relname = $2::name"
+      " AND c.relkind IN ('r', 'p') AND pg_catalog.pg_get_userbyid(relowner) = $3::name",
+      table, inspection_limit);
+  // In the queue's schema, another role may put a view in the place of a dropped table.
+  if (found.rows() > 0 && schema != queue.schema) owned_tables_.insert(table);
+  return found.rows() > 0;
 }
 
 bool QueueReader::has_table(const presets::Queue& queue, const std::string& suffix) {
   return queue.installed_revision != 0 &&
          owns_table(queue, queue.home(), queue.preset.prefix() + "_" + suffix);
+}
+
+// A repeated check calls the preset's own function, whose plans the session keeps.
+std::string QueueReader::damage(const presets::Queue& queue) {
+  if (queue.installed_revision != queue.preset.revision) return {};
+  const std::string& kind = queue.settings.kind;
+  if (intact_kinds_.contains(kind)) {
+    try {
+      rows(queue, "SELECT @home@.@prefix@_intact(true)");
+      return presets::find_drift(connection_, queue);
+    } catch (const StoreError& error) {
+      if (error.sqlstate().empty()) throw;
+      intact_kinds_.erase(kind);
+    }
+  }
+  std::string fault = presets::find_damage(connection_, queue);
+  // In the queue's schema, another role could create a function of that name.
+  if (fault.empty() && queue.settings.own_schema) intact_kinds_.insert(kind);
+  return fault;
 }
 
 std::string QueueReader::section(const presets::Queue& queue, const std::string& name) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,9 @@ class QueueReader {
   // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
   bool has_table(const presets::Queue& queue, const std::string& suffix);
 
+  // See presets::find_damage().
+  std::string damage(const presets::Queue& queue);
+
   // A section of the preset's file in queues/inspect; empty if there is none.
   static std::string section(const presets::Queue& queue, const std::string& name);
 
@@ -45,7 +49,9 @@ class QueueReader {
   std::string raised_result_;
   Connection connection_;
   std::vector<presets::Queue> queues_;
-  std::map<std::string, std::string> obstacles_;  // by owner
+  std::map<std::string, std::string> obstacles_;   // by owner
+  std::set<std::vector<Parameter>> owned_tables_;  // schema, name and owner
+  std::set<std::string> intact_kinds_;             // at their last check
   Clock::Time expires_;
 };
 

@@ -22,6 +22,7 @@ Attention::Attention(const ConnectionOptions& control, const ConnectionOptions& 
 
 Causes Attention::read() {
   findings::Report report;
+  queue_.check_session();
   try {
     report = examiner_.examine(&control_);
   } catch (const StoreError& error) {
@@ -95,9 +96,9 @@ void Attention::start(const std::string& fault, std::chrono::seconds fault_life)
     } catch (const StoreError& error) {
       log::write(log::Rank::debug, error.what());  // the next check tries again
     }
-    // A role's connections are scarce, and these are idle most of the time.
+    // A role's connections are scarce. The other one stays, because a new session would take
+    // several times as long for the same check.
     control_.drop();
-    queue_.disconnect();
     return causes;
   });
 }

@@ -155,6 +155,15 @@ std::vector<std::string> QueueFacts::fenced_workers(const std::string& kind,
   return workers;
 }
 
+void QueueFacts::check_session() {
+  const std::lock_guard lock(mutex_);
+  try {
+    reader_.connection().query("SELECT", {}, std::chrono::seconds(1));
+  } catch (const StoreError&) {
+    reader_.connection().drop();
+  }
+}
+
 void QueueFacts::disconnect() {
   const std::lock_guard lock(mutex_);
   reader_.connection().drop();

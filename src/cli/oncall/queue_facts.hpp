@@ -39,6 +39,8 @@ class QueueFacts {
 
   // Frees the connection until the next call.
   void disconnect();
+  // Keeps a session that has ended while idle, as by idle_session_timeout, from failing a read.
+  void check_session();
 
  private:
   // Calls `use` with the kind's queue, unless it is a custom source. Returns false if that failed.

@@ -17,6 +17,10 @@ std::string find_damage(Connection& connection, const Queue& queue) {
     const std::string& message = error.server().message;
     return message.substr(0, message.rfind("; repair it with: "));
   }
+  return find_drift(connection, queue);
+}
+
+std::string find_drift(Connection& connection, const Queue& queue) {
   // The script assumes the present schema, whereas the installed functions name the former one.
   if (queue.attached_schema != queue.schema) {
     return fmt::format("the queue has moved from schema \"{}\"", queue.attached_schema);

@@ -12,4 +12,7 @@ namespace ql3::cli::presets {
 // The first fault that attaching again would repair, or "". Other revisions are not examined.
 std::string find_damage(Connection& connection, const Queue& queue);
 
+// The part of that which the preset's own check does not cover.
+std::string find_drift(Connection& connection, const Queue& queue);
+
 }  // namespace ql3::cli::presets
