@@ -54,15 +54,18 @@ std::string Recurring::plain_script() const {
 std::string KeptPlans::script(const Recurring& call, int backend) {
   const Clock::Time now = BootClock::now();
   if (std::exchange(backend_, backend) != backend) forget_session();
+  const bool has_room = plans_.size() + call.statements_.size() <= kept_plans_max;
+  const auto is_known = [&](const std::string& statement) { return plans_.contains(statement); };
   const bool is_usable = std::ranges::all_of(call.statements_, [&](const std::string& statement) {
-    const auto plan = plans_.find(statement);
-    return plan != plans_.end() && now >= plan->second.usable_from;
+    // A pooler's session outlives a command that runs the statement only once.
+    return is_known(statement) ? now >= plans_.at(statement).usable_from : backend != 0 && has_room;
   });
   if (!is_usable) return {};
-  std::string text = "SET LOCAL statement_timeout = '1s';" + call.settings();
+  reuses_plan_ = std::ranges::any_of(call.statements_, is_known);
+  std::string text = (reuses_plan_ ? "SET LOCAL statement_timeout = '1s';" : "") + call.settings();
   for (const std::string& statement : call.statements_) {
     const std::string name = fmt::format("ql3_watch_{:x}", std::hash<std::string>()(statement));
-    Plan& plan = plans_.at(statement);
+    Plan& plan = plans_[statement];
     // A pooler may choose another session for each transaction.
     if (backend == 0 || now >= plan.checked_until) {
       const auto age_max = plan.checked_until == Clock::Time() ? 0 : plan_life.count();

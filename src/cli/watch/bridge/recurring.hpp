@@ -40,8 +40,10 @@ class KeptPlans {
   // The script that executes the prepared statements, and first prepares those that the session may
   // lack. Empty if the plain script must run. `backend` is from Connection::own_backend().
   std::string script(const Recurring& call, int backend);
+  // Whether that script has a short time limit, because one of its plans may be outdated.
+  bool reuses_plan() const { return reuses_plan_; }
 
-  // A statement is prepared while it runs quickly, unless the server has rejected its EXECUTE.
+  // A plan is kept while it runs quickly, unless the server has rejected its EXECUTE.
   void note_run(const Recurring& call, Clock::Length length, bool was_rejected = false);
   // Call this after an error, which may have come before a PREPARE.
   void forget_session();
@@ -55,6 +57,7 @@ class KeptPlans {
 
   std::map<std::string, Plan> plans_;  // by statement
   int backend_ = 0;
+  bool reuses_plan_ = false;
 };
 
 }  // namespace ql3::cli::watch

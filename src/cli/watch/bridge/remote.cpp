@@ -79,6 +79,7 @@ std::optional<Result> Remote::run_prepared(const SourceName& source, const Recur
     const bool is_unusable = error.sqlstate() == "26000" || error.sqlstate() == "0A000";
     if (!is_unusable && error.code() != StoreCode::cancelled) throw;
     plans_.note_run(statements, BootClock::now() - started, is_unusable);
+    if (!is_unusable && !plans_.reuses_plan()) throw;
     return std::nullopt;
   }
 }
