@@ -14,3 +14,11 @@ BEGIN
                    AND (noted_at > now() - interval '1 min'
                         OR backend IN (SELECT pid FROM pg_stat_get_activity(NULL)))) IS NOT TRUE);
 END $$;
+
+-- True only if no wrapper has a job, and a supervisor has nothing to prune or to time. While that
+-- holds and the pulse is not NULL, an empty source stays empty.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_vacant() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN @stall_limit@ IS NULL AND NOT EXISTS (SELECT FROM @home@.@records@);
+END $$;

@@ -29,6 +29,7 @@ struct SourceName {
   bool reads_names = false;       // the view is that of a form without a trigger
   std::string job_table = {};     // quoted; of a preset that is about to be registered
   std::string pulse = {};         // the preset's function, with its schema, if it has one
+  std::string is_vacant = {};     // likewise
   std::string intact = {};        // likewise, its check for damage
 
   bool is_shared() const { return revision >= 2; }

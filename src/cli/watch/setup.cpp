@@ -116,7 +116,10 @@ class SourceSetup {
         source.transition = home + "." + queue.preset.requeue_name();
         if (queue.installed_revision >= presets::first_revision_with_pulse) {
           source.intact = home + "." + queue.preset.prefix() + "_intact";
-          if (!source.reads_names) source.pulse = home + "." + queue.preset.prefix() + "_pulse";
+          if (!source.reads_names) {
+            source.pulse = home + "." + queue.preset.prefix() + "_pulse";
+            source.is_vacant = home + "." + queue.preset.prefix() + "_is_vacant";
+          }
         }
         source.has_holders = queue.settings.table && queue.preset.form == presets::Form::trigger;
       }

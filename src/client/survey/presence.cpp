@@ -56,7 +56,7 @@ void Presence::start(std::vector<Duty> duties, bool continuous) {
 void Presence::send(bool stopped) {
   const std::lock_guard sending(connection_mutex_);
   const Clock::Time sent = BootClock::now();
-  std::map<std::string, std::set<std::string>> places;
+  Places places;
   for (const Duty& duty : duties_) {
     const Parameter parameters[] = {owner_, duty.kind, ascii_text(duty.probe),
                                     duty.place.empty() ? Parameter() : duty.place,
@@ -67,21 +67,15 @@ void Presence::send(bool stopped) {
         parameters, presence_call_limit);
     for (int row = 0; row < rows.rows(); ++row) places[duty.kind].emplace(rows.text(row, 0));
   }
+  Places shared = exchange_ ? exchange_(owner_, duties_) : Places();
+  const std::lock_guard lock(mutex_);
   for (const Duty& duty : duties_) {
-    if (!exchange_) break;
-    try {
-      for (const std::string& place : exchange_(owner_, duty)) places[duty.kind].insert(place);
-    } catch (const StoreError& error) {
-      // Detaching a queue deletes its registration, and the last one takes the tables with it. If
-      // that cost the other kinds their heartbeat, a container of the same name would take this one
-      // for ended.
-      constexpr char foreign_key_violation[] = "23503";
-      if (error.code() != StoreCode::not_ready && error.sqlstate() != foreign_key_violation) throw;
-      const std::lock_guard lock(mutex_);
+    if (shared.contains(duty.kind)) {
+      places[duty.kind].merge(shared[duty.kind]);
+    } else if (exchange_ && !duty.place.empty()) {
       detached_at_[duty.kind] = sent;
     }
   }
-  const std::lock_guard lock(mutex_);
   if (!steady_since_ || sent - last_beat_ > presence_gap_max) steady_since_ = sent;
   last_beat_ = sent;
   places_ = std::move(places);

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,9 +29,12 @@ class Presence {
     std::string place;  // empty if the probe does not depend on one
   };
 
+  using Places = std::map<std::string, std::set<std::string>>;  // by kind
+
   // Records a heartbeat where supervisors of other control databases see it, and returns the places
-  // that may have a supervisor. It is also called for a duty without a place. Throws StoreError.
-  using Exchange = std::function<std::vector<std::string>(const std::string& owner, const Duty&)>;
+  // that may have a supervisor. It omits a kind that is detached or has no place. Throws
+  // StoreError.
+  using Exchange = std::function<Places(const std::string& owner, std::span<const Duty>)>;
 
   Presence(ConnectionOptions connection, std::string owner, Tell listener, Exchange exchange = {});
   // Records a clean stop, if the database is reachable.
@@ -58,7 +62,7 @@ class Presence {
 
   std::mutex mutex_;
   std::map<std::string, Clock::Time> known_since_;  // by place
-  std::map<std::string, std::set<std::string>> places_;
+  Places places_;
   // The first and the latest of an unbroken series of heartbeats.
   std::optional<Clock::Time> steady_since_;
   Clock::Time last_beat_;

@@ -220,7 +220,7 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   if (kind.survey.is_interrupted()) return;
   kind.counted = true;
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
-  kind.memory.reload(survey_sync_period);
+  kind.memory.reload(kind.survey.running_jobs() > 0 ? survey_sync_period : standing_survey_max);
   if (!options_.dry_run) kind.memory.flush();
   if (options_.continuous) report(kind);
   if (options_.continuous && kind.survey.is_covered_by_exits()) {
@@ -276,8 +276,8 @@ NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {
   auto room = static_cast<std::size_t>(request.page_size);
   const auto active = std::ranges::count(kinds_, false, &Watched::suspended);
   if (std::ssize(request.kinds) > active) room = (room + 1) / 2;
-  // Each kind in a batch costs several statements, so one fills as much of it as it can. The kinds
-  // take turns at being first.
+  // Each kind in a batch costs several statements, so one fills as much of it as it can, and is not
+  // split without need. The kinds take turns at being first.
   std::vector<Watched*> order;
   for (Watched& kind : kinds_) {
     if (!kind.candidates.urgent.empty() || !kind.candidates.unverified.empty())
@@ -288,8 +288,10 @@ NamedJobs Surveyor::take_candidates(const ClaimRequest& request) {
   std::rotate(order.begin(), order.begin() + first, order.end());
   const auto take_in_turn = [&](std::deque<SurveyedJob> KindSurvey::Candidates::*which) {
     for (Watched* kind : order) {
-      for (auto& queue = kind->candidates.*which; !queue.empty() && jobs.ids.size() < room;
-           queue.pop_front()) {
+      auto& queue = kind->candidates.*which;
+      const bool fits_next_batch = queue.size() <= room && queue.size() > room - jobs.ids.size();
+      if (fits_next_batch && options_.continuous) continue;
+      for (; !queue.empty() && jobs.ids.size() < room; queue.pop_front()) {
         jobs.kinds.push_back(kind->name);
         jobs.ids.push_back(std::move(queue.front().id));
         jobs.lost_ats.push_back(std::move(queue.front().lost_at));

@@ -1,19 +1,23 @@
 """While every job has a live wrapper, ql3 watch reads only the pulse. With this --recheck, nothing else would start a survey."""
 
+from examined import JOBS, TABLE
 from presets.queues import QUEUES
 from suite import needs_trigger, only, scenario, until
 from watched import DEAD, PROBE
 from wrapped import Session, dsn_of, start_pooler
 
+from scenarios.doctor import WAITING
 from scenarios.hosts import Cluster, in_pod
+from scenarios.stalls import await_restart, stalled_worker
 
 RARELY = ("--recheck", "5min")
 only_watch = only("watch", because="the role of ql3 supervise cannot read a preset's tables")
 
 
-def await_calls(site, called, spared, count):
+def await_calls(site, called, spared, count, meanwhile=lambda: None):
     """Returns once one function of the preset has had so many calls without a call of the other."""
     def calls():
+        meanwhile()
         return [site.admin.value("SELECT coalesce(pg_stat_get_function_calls(%s::regproc), 0)", site.own(name)) for name in (called, spared)]
 
     def is_spared():
@@ -48,11 +52,54 @@ def exit_without_a_notification(site):
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "an exit ends the rest, also behind a pooler")
 
 
+def watch_beside_an_empty_queue(site, *options, attach=()):
+    """Empty queues take turns at being read. The other one keeps the turn, because its pulse never changes."""
+    site.attach(*attach, "--install-only")
+    site.db.rows(JOBS.replace("jobs", "other"))
+    site.ql3("attach", "--table", "other", *TABLE[2:], "--install-only", "--yes")
+    site.db.rows("CREATE OR REPLACE FUNCTION ql3_queue_other.ql3_other_pulse() RETURNS text LANGUAGE sql AS $$ SELECT '' $$")
+    watch(site, *options)
+
+
+def await_vacancy(site):
+    """Returns once changes of the pulse cause no read of the source."""
+    return await_calls(site, "is_vacant", "intact", 2, lambda: site.db.rows(f"UPDATE {site.own('takers')} SET noted_at = now()"))
+
+
+@scenario(needs_trigger, only_watch, ci=["tasks"])
+def first_job_of_an_empty_queue(site):
+    watch_beside_an_empty_queue(site)
+    site.ok(await_vacancy(site), "the watcher does not read a queue without records")
+    site.hold("victim", "lost").kill()
+    site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "it finds the queue's first job")
+
+
+@scenario(only("tasks", because="this rule does not depend on the source"), only_watch)
+def stall_of_an_empty_queue(site):
+    watch_beside_an_empty_queue(site, attach=("--restart-stalled", "3s", *WAITING))
+    worker = stalled_worker(site, "stalled")
+    site.db.rows(f"SELECT {site.own('prune')}(); UPDATE {site.own('takers')} SET noted_at = now()")
+    await_calls(site, "pulse", "requeue", 3)
+    site.add("due")
+    await_restart(site, worker)
+
+
 @scenario(only("procrastinate", "river", "oban", because="the test needs an unwrapped worker that names its process"), only_watch)
 def worker_without_a_wrapper(site):
     watch(site, "--probe", PROBE)
     site.hold("wrapped", "kept")
     await_rest(site)
+    lose_unwrapped_job(site)
+
+
+@scenario(only("river", "oban", because="the test needs an unwrapped worker that leaves no record"), only_watch)
+def unwrapped_worker_of_an_empty_queue(site):
+    watch_beside_an_empty_queue(site, "--probe", PROBE)
+    await_vacancy(site)
+    lose_unwrapped_job(site)
+
+
+def lose_unwrapped_job(site):
     (job,) = site.add("lost")
     with site.connect(application_name=DEAD).connection.cursor() as cursor:
         cursor.execute(next(queue for queue in QUEUES if queue.kind == site.kind).fetch, {"id": job, "name": DEAD})

@@ -25,17 +25,19 @@
 
 namespace ql3::cli::watch {
 
-// Thread rule: claims on one thread, heartbeats on one thread at a time, the rest on any.
+// Thread rule: claims and surveys on one thread, heartbeats on one thread at a time, the rest on
+// any.
 class Bridge final : public SurveyStore, public ClaimStore {
  public:
   Bridge(const ConnectionOptions& queue, const ConnectionOptions& control,
          const std::vector<Source>& sources, std::string watcher, Findings& findings);
 
   // A Presence::Exchange: watchers with separate control databases meet in the queue's database.
-  std::vector<std::string> heartbeat(const std::string& owner, const Presence::Duty& duty);
+  Presence::Places heartbeat(const std::string& owner, std::span<const Presence::Duty> duties);
 
   // An OverrunCheck::StopOverdue.
   std::string stop_overdue(const std::string& kind) {
+    if (pulses_.is_vacant(kind)) return {};
     const Source& source = sources_.at(kind);
     return std::string(queue_.call(source, stop_overdue_script(source)).text(0, 0));
   }
@@ -56,9 +58,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
   std::optional<std::vector<SurveyedJob>> read_exited_jobs(const std::string& kind) override {
     return exits_[kind].read_jobs(queue_, sources_.at(kind));
   }
-  std::map<std::string, std::string> read_pulses() override {
-    return pulses_.read(queue_, sources_);
-  }
+  std::map<std::string, std::string> read_pulses() override { return pulses_.read(); }
   void note_rest(const std::string& kind) override { findings_.note_rest(kind); }
   void listen_for_exits() override { queue_.listen(exit_channel); }
   bool await_exit(Clock::Time until, std::stop_token stop) override {
@@ -117,7 +117,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
   std::optional<Remote> heartbeats_;
   std::map<std::string, ReadAhead> read_ahead_;  // by kind
   std::map<std::string, Exits> exits_;           // by kind
-  Pulses pulses_;
+  Pulses pulses_{queue_, sources_};
   SideReads side_reads_;
   std::vector<ClaimedTarget> last_claim_;
   PgSurveyStore surveys_;

@@ -87,7 +87,7 @@ std::vector<ClaimedTarget> Bridge::claim_jobs(const ClaimRequest& request, const
                                               const ClaimToken& token, Clock::Length limit) {
   for (const auto& [kind, source] : sources_) {
     findings_.note_claim(kind);
-    if (read_ahead_[kind].has_backlog()) findings_.note_backlog(kind);
+    if (read_ahead_[kind].has_backlog()) findings_.note_backlog();
     // An unreadable kind offers no job, so nothing else would repeat that read.
     FreshRows none;
     if (findings_.summary(kind).failures.contains(Findings::Read::claimed_jobs))

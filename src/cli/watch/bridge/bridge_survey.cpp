@@ -28,6 +28,12 @@ SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& 
   const Source& source = sources_.at(kind);
   if (!from.id) {
     findings_.note_survey(kind);
+    if (pulses_.is_vacant(kind)) {
+      findings_.note_batch(kind, {});
+      findings_.note_rest(kind);
+      return {};
+    }
+    pulses_.note_read(kind);
     source.batch.begin_round();
   }
   const std::string query =
@@ -35,6 +41,7 @@ SurveyBatch Bridge::read_workers(const std::string& kind, const SurveyPosition& 
   SurveyBatch batch = read_surveyed_workers(read(
       source, Findings::Read::workers, [&] { return source.read_batch(queue_, {}, query, from); }));
   findings_.note_batch(kind, batch);
+  if (!from.id && batch.workers.empty()) pulses_.note_empty(kind);
   return batch;
 }
 
@@ -52,6 +59,10 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
       read_surveyed_jobs(read(source, Findings::Read::jobs,
                               Source::batch_settings(from) + select_surveyed_jobs(with_holds)));
   // Only a mirrored job can be claimed already, or be waiting for a retry.
+  const Parameter name = kind;
+  const Result any = control_.query("SELECT FROM ql3_watch.jobs WHERE kind = $1 LIMIT 1",
+                                    {&name, 1}, control_call_limit);
+  if (any.rows() == 0) return jobs;
   std::map<std::pair<std::string, std::string>, Claimable> hints;
   try {
     for (const auto& mirrored : surveys_.read_jobs(kind, from, workers)) {
@@ -92,15 +103,28 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
   queue_.call(source, record_sightings_script(source, sightings, used_names));
 }
 
-std::vector<std::string> Bridge::heartbeat(const std::string& owner, const Presence::Duty& duty) {
-  findings_.note_probe(duty.kind, duty.probe);
-  if (duty.place.empty()) return {};
-  if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
-  const Source& source = sources_.at(duty.kind);
-  const Result rows = heartbeats_->call(source, heartbeat_call(source, owner, duty.place));
-  std::vector<std::string> places;
-  places.reserve(rows.rows());
-  for (int row = 0; row < rows.rows(); ++row) places.emplace_back(rows.text(row, 0));
+Presence::Places Bridge::heartbeat(const std::string& owner,
+                                   std::span<const Presence::Duty> duties) {
+  std::map<std::string, std::vector<Presence::Duty>> by_schema;
+  for (const Presence::Duty& duty : duties) {
+    findings_.note_probe(duty.kind, duty.probe);
+    if (!duty.place.empty()) by_schema[sources_.at(duty.kind).schema].push_back(duty);
+  }
+  Presence::Places places;
+  for (const auto& [schema, group] : by_schema) {
+    if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
+    const Source& source = sources_.at(group.front().kind);
+    try {
+      const Result rows = heartbeats_->call(source, heartbeat_call(source, owner, group));
+      for (int row = 0; row < rows.rows(); ++row) {
+        places[std::string(rows.text(row, 0))].emplace(rows.text(row, 1));
+      }
+    } catch (const StoreError& error) {
+      // Detaching a schema's last queue drops the tables. If that cost the other kinds their
+      // heartbeat, a container of the same name would take this one for ended.
+      if (error.code() != StoreCode::not_ready) throw;
+    }
+  }
   return places;
 }
 

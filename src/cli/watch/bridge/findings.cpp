@@ -47,11 +47,6 @@ void Findings::note_batch(const std::string& kind, const SurveyBatch& batch) {
   loads.previous.swap(loads.current);
 }
 
-void Findings::note_backlog(const std::string& kind) {
-  const std::lock_guard lock(mutex_);
-  summaries_[kind].backlog_seen = BootClock::now();
-}
-
 void Findings::note_rest(const std::string& kind) {
   const std::lock_guard lock(mutex_);
   summaries_[kind].rest_ends = Clock::Time::max();
@@ -64,6 +59,8 @@ void Findings::note_results(const std::string& kind, const WorkerResults& result
   if (results_[kind] != results) {
     results_[kind] = results;
     ++summary.version;
+    const auto is_dead = [](const auto& each) { return each.second.state == WorkerState::dead; };
+    if (std::ranges::any_of(results, is_dead)) note_backlog();
   }
   summary.checked = BootClock::now();
   summary.valid_for = valid_for;

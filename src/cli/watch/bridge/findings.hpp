@@ -1,6 +1,7 @@
 // What a watcher's supervisor has found, on its way to the thread that synchronizes.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -27,7 +28,6 @@ class Findings {
 
   struct Summary {
     Census census;
-    Clock::Time backlog_seen;  // when more jobs last awaited a requeue than one claim takes
     bool has_claimed = false;  // its first pass has begun
     bool is_surveyed = false;  // otherwise a custom probe checks each job
     Clock::Time rest_ends;
@@ -46,7 +46,7 @@ class Findings {
   void note_claim(const std::string& kind);
   void note_survey(const std::string& kind);
   void note_batch(const std::string& kind, const SurveyBatch& batch);
-  void note_backlog(const std::string& kind);
+  void note_backlog() { backlog_seen_ = BootClock::now(); }
   void note_rest(const std::string& kind);
   void note_results(const std::string& kind, const WorkerResults& results,
                     std::chrono::seconds valid_for);
@@ -55,6 +55,8 @@ class Findings {
   void note_failure(const std::string& kind, Read read, const std::string& reason);
   void note_success(const std::string& kind, Read read);
 
+  // When a worker was last found dead, or more jobs awaited a requeue than one claim takes.
+  Clock::Time backlog_seen() const { return backlog_seen_; }
   Summary summary(const std::string& kind);
   // An array with an array for each worker, in the order of the arguments of ql3_report_workers.
   // With a custom probe, see JobChecks::json(); `checked` is from the kind's summary.
@@ -66,6 +68,7 @@ class Findings {
     std::map<std::string, Workload> current, previous;  // by worker
   };
 
+  std::atomic<Clock::Time> backlog_seen_;
   std::mutex mutex_;
   std::map<std::string, Summary> summaries_;
   std::map<std::string, Loads> loads_;

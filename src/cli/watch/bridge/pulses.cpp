@@ -1,6 +1,7 @@
 #include "cli/watch/bridge/pulses.hpp"
 
-#include <vector>
+#include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -15,37 +16,56 @@ constexpr Clock::Length pulse_retry_pause = std::chrono::minutes(1);
 
 }  // namespace
 
-std::map<std::string, std::string> Pulses::read(Remote& queue,
-                                                const std::map<std::string, Source>& sources) {
-  std::map<std::string, std::vector<const Source*>> by_owner;
-  for (const auto& [kind, source] : sources) {
-    if (!source.pulse.empty() && BootClock::now() >= resumes_[kind]) {
-      by_owner[source.owner].push_back(&source);
-    }
+Pulses::ByKind Pulses::read() {
+  pulses_ = call(&Source::pulse);
+  // A worker of River or Oban that has no wrapper leaves no record.
+  std::erase_if(empty_, [&](const std::string& kind) { return !pulses_.contains(kind); });
+  vacancies_.reset();
+  turn_ = empty_.empty() ? "" : empty_.front();
+  return pulses_;
+}
+
+bool Pulses::is_vacant(const std::string& kind) {
+  if (kind == turn_ || std::ranges::count(empty_, kind) == 0) return false;
+  if (!vacancies_) vacancies_ = call(&Source::is_vacant);
+  return (*vacancies_)[kind] == "t";
+}
+
+void Pulses::note_empty(const std::string& kind) {
+  if (pulses_.contains(kind)) empty_.push_back(kind);
+}
+
+Pulses::ByKind Pulses::call(std::string Source::*function) {
+  std::map<std::pair<std::string, std::string>, std::vector<const Source*>> groups;
+  for (const auto& [kind, source] : sources_) {
+    // After a failure each kind is asked alone, so that a detached one keeps no other from resting.
+    const bool has_failed = resumes_.contains(kind);
+    if (source.pulse.empty() || (has_failed && BootClock::now() < resumes_[kind])) continue;
+    groups[{source.owner, has_failed ? kind : ""}].push_back(&source);
   }
-  std::map<std::string, std::string> pulses;
-  for (const auto& [owner, group] : by_owner) {
+  ByKind values;
+  for (const auto& [key, group] : groups) {
     std::string query;
     for (const Source* source : group) {
-      query += fmt::format("{} {}()", query.empty() ? "SELECT" : ",", source->pulse);
+      query += fmt::format("{} {}()", query.empty() ? "SELECT" : ",", source->*function);
     }
-    Recurring call;
-    call.add(query);
+    Recurring statement;
+    statement.add(query);
     try {
-      const Result row = queue.call(*group.front(), call);
+      const Result row = queue_.call(*group.front(), statement);
       for (std::size_t at = 0; at < group.size(); ++at) {
-        const Parameter pulse = row.optional_text(0, static_cast<int>(at));
-        if (pulse) pulses.emplace(group[at]->kind, *pulse);
+        const Parameter value = row.optional_text(0, static_cast<int>(at));
+        resumes_.erase(group[at]->kind);
+        if (value) values.emplace(group[at]->kind, *value);
       }
     } catch (const StoreError& error) {
       log::write(log::Rank::debug, "could not read the pulse: " + failure_reason(error));
       if (error.sqlstate().empty()) break;
-      for (const Source* source : group) {
-        resumes_[source->kind] = BootClock::now() + pulse_retry_pause;
-      }
+      const Clock::Length pause = group.size() == 1 ? pulse_retry_pause : Clock::Length();
+      for (const Source* source : group) resumes_[source->kind] = BootClock::now() + pause;
     }
   }
-  return pulses;
+  return values;
 }
 
 }  // namespace ql3::cli::watch

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/remote.hpp"
@@ -78,22 +78,31 @@ std::string record_sightings_script(const SourceName& source, const SightingsByN
 }
 
 Recurring heartbeat_call(const SourceName& source, const std::string& owner,
-                         const std::string& place) {
+                         std::span<const Presence::Duty> duties) {
   const std::string table = source.schema + ".ql3_watch_presence";
+  std::vector<std::string> kinds, places;
+  for (const Presence::Duty& duty : duties) {
+    kinds.push_back(duty.kind);
+    places.push_back(duty.place);
+  }
   Recurring call;
-  const std::string row[] = {call.argument(source.kind), call.argument(owner),
-                             call.argument(place)};
-  call.add(fmt::format(
-      "INSERT INTO {} VALUES ({}) ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now()", table,
-      fmt::join(row, ", ")));
+  const std::string kind_array = call.argument(array_parameter(kinds), "text[]");
+  const std::string place_array = call.argument(array_parameter(places), "text[]");
+  call.add(fmt::format(R"(
+      INSERT INTO {} SELECT kind, {}, place FROM unnest({}, {}) AS duty (kind, place)
+       WHERE (kind IN (SELECT kind FROM {}.ql3_watch_sources)) IS TRUE
+          ON CONFLICT (kind, owner) DO UPDATE SET seen_at = now())",
+                       table, call.argument(owner), kind_array, place_array, source.schema));
   call.add(fmt::format(R"(
       DELETE FROM {0} WHERE ctid = ANY (ARRAY(
         SELECT ctid FROM {0} WHERE seen_at < now() - interval '1 day' FOR UPDATE SKIP LOCKED)))",
                        table));
   // Unlike the extension's table, this one has no results: those are in ql3_watch_reports.
-  call.add(adapt_statement(
+  const std::string occupied = adapt_statement(
       evidence_sql::occupied_places, evidence_sql::presence_table,
-      fmt::format("(SELECT *, NULL::timestamptz AS checked_at FROM {})", table), {row[0]}));
+      fmt::format("(SELECT *, NULL::timestamptz AS checked_at FROM {})", table), {"duty.kind"});
+  call.add(fmt::format("SELECT * FROM unnest({}) AS duty (kind), LATERAL ({}) AS occupied",
+                       kind_array, occupied));
   return call;
 }
 

@@ -6,6 +6,7 @@
 
 #include "cli/control/registration.hpp"
 #include "cli/watch/bridge/recurring.hpp"
+#include "client/survey/presence.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {
@@ -18,8 +19,9 @@ Recurring sightings_call(const SourceName& source, std::span<const std::string> 
 std::string record_sightings_script(const SourceName& source, const SightingsByName& sightings,
                                     std::span<const std::string> used_names);
 
-// Records a heartbeat, and returns what ql3_heartbeat returns.
+// Records a heartbeat for kinds that share the tables of `source`. For each one that is still
+// attached, it returns the kind with the rows of ql3_heartbeat.
 Recurring heartbeat_call(const SourceName& source, const std::string& owner,
-                         const std::string& place);
+                         std::span<const Presence::Duty> duties);
 
 }  // namespace ql3::cli::watch

@@ -3,9 +3,11 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "cli/control/script.hpp"
 #include "cli/log.hpp"
+#include "cli/output.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 
 namespace ql3::cli::watch {
@@ -28,9 +30,11 @@ DELETE FROM @table@ WHERE ctid = ANY (ARRAY(
 
 constexpr const char* publish_report_statement = R"(
 INSERT INTO @table@ AS r
-SELECT @kind@, @watcher@, now(), @stopped@, checked, checked + @valid@ * interval '1 s',
-       @version@, @results@
-  FROM (SELECT now() - @age@ * interval '1 ms') AS results (checked)
+SELECT kind, @watcher@, now(), stopped, checked, checked + valid * interval '1 s', version,
+       results::jsonb
+  FROM json_to_recordset(@reports@)
+    AS report (kind text, stopped boolean, age bigint, valid bigint, version bigint, results text),
+       LATERAL (SELECT now() - age * interval '1 ms') AS moment (checked)
     ON CONFLICT (kind, watcher) DO UPDATE
    SET seen_at = excluded.seen_at, stopped = excluded.stopped, checked_at = excluded.checked_at,
        expires_at = excluded.expires_at, version = excluded.version,
@@ -41,108 +45,163 @@ SELECT @kind@, @watcher@, now(), @stopped@, checked, checked + @valid@ * interva
 // space.
 constexpr const char* publish_probe_statement = R"(
 INSERT INTO @table@
-VALUES (@kind@ || ' probe', @watcher@, now(), false, NULL, NULL, 0, to_jsonb(@scheme@))
+SELECT kind || ' probe', @watcher@, now(), false, NULL, NULL, 0, to_jsonb(scheme)
+  FROM json_to_recordset(@reports@) AS report (kind text, scheme text) WHERE scheme <> ''
     ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
+
+// The synchronizer reports an outage.
+void log_failed_exchange(const std::string& kind, const StoreError& error) {
+  log::write(error.retryable() ? log::Rank::debug : log::Rank::warn,
+             fmt::format("{}: could not exchange results with other watchers: {}", kind,
+                         failure_reason(error)));
+}
 
 }  // namespace
 
-Sharing::Sharing(Participant self, Source source, Findings& findings, Remote& queue,
-                 Connection& control)
-    : self_(std::move(self)),
-      source_(std::move(source)),
-      findings_(findings),
-      queue_(queue),
-      control_(control) {}
+Clock::Time next_exchange(Clock::Time last) {
+  static const Clock::Time origin = last - sharing_period;
+  return last - (last - origin) % sharing_period + sharing_period;
+}
+
+Sharing::Sharing(Participant self, const std::vector<Source>& sources, Findings& findings,
+                 Remote& queue, Connection& control)
+    : self_(std::move(self)), findings_(findings), queue_(queue), control_(control) {
+  for (const SourceName& source : sources) shares_[source.kind].source = source;
+}
+
+Sharing::Share& Sharing::current(const std::string& kind) {
+  Share& share = shares_.at(kind);
+  share.found = findings_.summary(kind);
+  return share;
+}
 
 // A watcher that cannot read the queue recovers nothing, so it must not count as running.
-Recurring Sharing::publication(const Findings::Summary& found, bool stopped) {
-  if (!self_.publishes || !found.has_claimed) return {};
-  const bool sends_results = (found.is_surveyed || found.checked) &&
-                             (!results_are_stored_ || found.version != published_.version);
-  std::string results, age;
-  if (sends_results) {
-    results = findings_.results_json(source_.kind, found.checked.value_or(BootClock::now()));
-  }
-  if (found.checked) {
-    age =
-        std::to_string(std::chrono::ceil<Milliseconds>(BootClock::now() - *found.checked).count());
+Recurring Sharing::publication(const Group& group, bool stopped) {
+  nlohmann::json reports;
+  bool has_probe = false;
+  for (const Share* share : group) {
+    const Findings::Summary& found = share->found;
+    if (!self_.publishes || !found.has_claimed) continue;
+    nlohmann::json report = {{"kind", share->source.kind},
+                             {"stopped", stopped || !share->is_readable},
+                             {"valid", found.valid_for.count()},
+                             {"version", found.version},
+                             {"scheme", found.probe_scheme}};
+    if ((found.is_surveyed || found.checked) &&
+        (!share->results_are_stored || found.version != share->published.version)) {
+      report["results"] =
+          findings_.results_json(share->source.kind, found.checked.value_or(BootClock::now()));
+    }
+    if (found.checked) {
+      report["age"] = std::chrono::ceil<Milliseconds>(BootClock::now() - *found.checked).count();
+    }
+    has_probe |= !found.probe_scheme.empty();
+    reports.push_back(std::move(report));
   }
   Recurring call;
-  const ScriptValues values = {
-      {"table", source_.schema + ".ql3_watch_reports"},
-      {"kind", call.argument(source_.kind)},
-      {"watcher", call.argument(self_.name)},
-      {"stopped", call.argument(stopped || !is_readable_ ? "true" : "false", "boolean")},
-      {"age", call.argument(age, "bigint")},
-      {"valid", call.argument(std::to_string(found.valid_for.count()), "bigint")},
-      {"version", call.argument(std::to_string(found.version), "bigint")},
-      {"results", call.argument(results, "jsonb")},
-      {"scheme", call.argument(found.probe_scheme)}};
+  if (reports.empty()) return call;
+  const ScriptValues values = {{"table", group.front()->source.schema + ".ql3_watch_reports"},
+                               {"watcher", call.argument(self_.name)},
+                               {"reports", call.argument(json_text(reports), "json")}};
   call.add(fill_script(prune_reports_statement, values));
   call.add(fill_script(publish_report_statement, values));
-  if (!found.probe_scheme.empty()) call.add(fill_script(publish_probe_statement, values));
+  if (has_probe) call.add(fill_script(publish_probe_statement, values));
   return call;
 }
 
-void Sharing::exchange(const std::string& requested) {
-  if (!source_.is_shared()) return;
-  exchanged_ = BootClock::now();
-  const Findings::Summary found = findings_.summary(source_.kind);
-  Recurring call = publication(found, false);
-  const ScriptValues values = {{"home", source_.schema},
-                               {"kind", call.argument(source_.kind)},
-                               {"watcher", call.argument(self_.name)},
-                               {"has_cache", self_.has_cache ? "true" : "false"},
-                               {"loaded_versions", call.argument(loaded_versions_, "jsonb")},
-                               {"loaded_entry", call.argument(loaded_entry_, "bigint")},
-                               {"requested", call.argument(requested, "text[]")}};
+void Sharing::exchange_group(const Group& group, const std::string& requested) {
+  const SourceName& source = group.front()->source;
+  if (!source.is_shared()) return;
+  const Clock::Time now = BootClock::now();
+  std::vector<Parameter> kinds, versions, entries;
+  for (Share* share : group) {
+    share->exchanged = now;
+    kinds.emplace_back(share->source.kind);
+    versions.emplace_back(share->loaded_versions);
+    entries.push_back(share->loaded_entry);
+  }
+  Recurring call = publication(group, false);
+  const ScriptValues values = {
+      {"home", source.schema},
+      {"kinds", call.argument(array_parameter(kinds), "text[]")},
+      {"watcher", call.argument(self_.name)},
+      {"has_cache", self_.has_cache ? "true" : "false"},
+      {"loaded_versions", call.argument(array_parameter(versions), "jsonb[]")},
+      {"loaded_entries", call.argument(array_parameter(entries), "bigint[]")},
+      {"requested", call.argument(requested, "text[]")}};
   call.add(fill_script(read_shared_query, values));
   try {
-    const Result shared = queue_.call(source_, call);
-    published_ = found;
-    was_readable_ = is_readable_;
-    // A crash or failover of the queue's server empties the unlogged table.
-    results_are_stored_ = shared.boolean(0, 4);
-    is_checked_elsewhere_ = shared.boolean(0, 3);
-    if (!self_.has_cache) return;
-    const Parameter reports[] = {source_.kind, shared.optional_text(0, 0)};
-    loaded_versions_ =
-        control_.query("SELECT ql3_cache.load_reports($1, $2)", reports, control_call_limit)
-            .text(0, 0);
-    const Parameter requeues[] = {source_.kind, shared.optional_text(0, 1)};
-    control_.query("SELECT ql3_cache.load_history($1, $2)", requeues, control_call_limit);
-    loaded_entry_ = std::to_string(shared.integer(0, 2));
-    const Parameter checks[] = {source_.kind, self_.supervises ? "true" : "false"};
-    control_.query("SELECT ql3_cache.load_job_checks($1, $2)", checks, control_call_limit);
+    const Result shared = queue_.call(source, call);
+    for (int row = 0; Share * share : group) load(*share, shared, row++);
   } catch (const StoreError& error) {
-    // The synchronizer reports an outage.
-    log::write(error.retryable() ? log::Rank::debug : log::Rank::warn,
-               fmt::format("{}: could not exchange results with other watchers: {}", source_.kind,
-                           failure_reason(error)));
+    log_failed_exchange(source.kind, error);
   }
 }
 
-void Sharing::exchange_if_due() {
-  const Findings::Summary found = findings_.summary(source_.kind);
-  // A custom probe has new results all the time, and they are large.
-  const bool is_checked_again = found.is_surveyed ? found.checked != published_.checked
-                                                  : found.checked && !published_.checked;
-  const bool is_unchanged = found.is_resting() && found.version == published_.version;
-  const bool has_news = (is_checked_again && !is_unchanged) || is_readable_ != was_readable_;
-  Clock::Length pause = has_news ? sharing_spacing_min : sharing_period;
-  // ql3 doctor may follow the start at once.
-  if (found.has_claimed != published_.has_claimed ||
-      found.probe_scheme != published_.probe_scheme) {
-    pause = first_report_spacing;
-  }
-  if (!exchanged_ || BootClock::now() - *exchanged_ >= pause) exchange();
-}
-
-bool Sharing::announce_stop() {
-  const Recurring call = publication(findings_.summary(source_.kind), true);
-  if (!source_.is_shared() || call.is_empty()) return true;
+void Sharing::load(Share& share, const Result& shared, int row) {
+  share.published = share.found;
+  share.was_readable = share.is_readable;
+  // A crash or failover of the queue's server empties the unlogged table.
+  share.results_are_stored = shared.boolean(row, 4);
+  share.is_checked_elsewhere = shared.boolean(row, 3);
+  if (!self_.has_cache) return;
+  const auto cache = [&](const char* statement, const Parameter& value) {
+    const Parameter parameters[] = {share.source.kind, value};
+    return control_.query(statement, parameters, control_call_limit);
+  };
   try {
-    queue_.call(source_, call.plain_script());
+    share.loaded_versions =
+        cache("SELECT ql3_cache.load_reports($1, $2)", shared.optional_text(row, 0)).text(0, 0);
+    if (const Parameter requeues = shared.optional_text(row, 1)) {
+      cache("SELECT ql3_cache.load_history($1, $2)", requeues);
+    }
+    share.loaded_entry = shared.optional_text(row, 2);
+    cache("SELECT ql3_cache.load_job_checks($1, $2)", self_.supervises ? "true" : "false");
+  } catch (const StoreError& error) {
+    log_failed_exchange(share.source.kind, error);
+  }
+}
+
+bool Sharing::Share::is_due() const {
+  if (!exchanged || BootClock::now() >= next_exchange(*exchanged)) return true;
+  const Clock::Length pause = BootClock::now() - *exchanged;
+  // ql3 doctor may follow the start at once.
+  if (found.has_claimed != published.has_claimed || found.probe_scheme != published.probe_scheme) {
+    return pause >= first_report_spacing;
+  }
+  // A custom probe has new results all the time, and they are large.
+  const bool is_checked_again =
+      found.is_surveyed ? found.checked != published.checked : found.checked && !published.checked;
+  const bool is_unchanged = found.is_resting() && found.version == published.version;
+  const bool has_news = (is_checked_again && !is_unchanged) || is_readable != was_readable;
+  return has_news && pause >= sharing_spacing_min;
+}
+
+void Sharing::exchange(const std::string& kind, const std::string& requested) {
+  exchange_group({&current(kind)}, requested);
+}
+
+void Sharing::exchange_if_due(const std::vector<std::string>& kinds) {
+  std::map<std::string, Group> by_schema;
+  for (const std::string& kind : kinds) {
+    Share& share = current(kind);
+    if (!share.is_due()) continue;
+    // The first exchange, and the results of a custom probe, can be large.
+    if (share.exchanged && share.found.is_surveyed) {
+      by_schema[share.source.schema].push_back(&share);
+    } else {
+      exchange_group({&share});
+    }
+  }
+  for (const auto& [schema, group] : by_schema) exchange_group(group);
+}
+
+bool Sharing::announce_stop(const std::string& kind) {
+  Share& share = current(kind);
+  const Recurring call = publication({&share}, true);
+  if (!share.source.is_shared() || call.is_empty()) return true;
+  try {
+    queue_.call(share.source, call.plain_script());
   } catch (const StoreError& error) {
     log::write(log::Rank::debug, error.what());  // the report expires by itself
     return !error.sqlstate().empty();

@@ -2,8 +2,10 @@
 // other watchers into a private server.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/source.hpp"
@@ -17,39 +19,59 @@ struct Participant {
   bool supervises = true;
 };
 
-// One kind's share of that. Thread rule: one thread at a time.
+// When the periodic exchange after `last` is due. All kinds get the same times, so that they can
+// share statements.
+Clock::Time next_exchange(Clock::Time last);
+
+// Thread rule: one thread at a time.
 class Sharing {
  public:
-  Sharing(Participant self, Source source, Findings& findings, Remote& queue, Connection& control);
+  Sharing(Participant self, const std::vector<Source>& sources, Findings& findings, Remote& queue,
+          Connection& control);
 
   // These log their errors, because recovery does not depend on them. The history of the jobs
   // `requested`, an array, is loaded however old it is.
-  void exchange(const std::string& requested = "{}");
-  void exchange_if_due();
+  void exchange(const std::string& kind, const std::string& requested);
+  void exchange_if_due(const std::vector<std::string>& kinds);
   // Returns false if the database did not respond.
-  bool announce_stop();
-  void set_readable(bool is_readable) { is_readable_ = is_readable; }
+  bool announce_stop(const std::string& kind);
+  void set_readable(const std::string& kind, bool is_readable) {
+    shares_.at(kind).is_readable = is_readable;
+  }
 
   // Whether other watchers are running, and none has published a result yet.
-  bool is_checked_elsewhere() const { return is_checked_elsewhere_; }
+  bool is_checked_elsewhere(const std::string& kind) const {
+    return shares_.at(kind).is_checked_elsewhere;
+  }
 
  private:
-  Recurring publication(const Findings::Summary& found, bool stopped);
+  struct Share {
+    bool is_due() const;
+
+    SourceName source;
+    std::optional<Clock::Time> exchanged;
+    Findings::Summary found;
+    Findings::Summary published;
+    bool is_readable = true;
+    bool was_readable = true;  // at the last exchange
+    bool results_are_stored = false;
+    std::string loaded_versions = "{}";
+    Parameter loaded_entry;
+    bool is_checked_elsewhere = false;
+  };
+  // Kinds that have the same shared tables.
+  using Group = std::vector<Share*>;
+
+  Share& current(const std::string& kind);
+  Recurring publication(const Group& group, bool stopped);
+  void exchange_group(const Group& group, const std::string& requested = "{}");
+  void load(Share& share, const Result& shared, int row);
 
   const Participant self_;
-  const Source source_;
   Findings& findings_;
   Remote& queue_;
   Connection& control_;
-
-  std::optional<Clock::Time> exchanged_;
-  Findings::Summary published_;
-  bool is_readable_ = true;
-  bool was_readable_ = true;  // at the last exchange
-  bool results_are_stored_ = false;
-  std::string loaded_versions_ = "{}";
-  std::string loaded_entry_;
-  bool is_checked_elsewhere_ = false;
+  std::map<std::string, Share> shares_;  // by kind
 };
 
 }  // namespace ql3::cli::watch

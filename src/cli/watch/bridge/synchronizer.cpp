@@ -2,14 +2,10 @@
 
 #include <algorithm>
 #include <csignal>
-#include <limits>
 #include <stdexcept>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "cli/log.hpp"
-#include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 #include "cli/watch/bridge/pull.hpp"
 #include "client/store_error.hpp"
@@ -26,8 +22,8 @@ constexpr int pull_pause_factor = 20;
 constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
 // While the survey rests, only the counts and the oldest jobs can change, and commands ask for
 // their own pull. The sum of these two must be well below the life of a mirror.
-constexpr Clock::Length resting_period = std::chrono::seconds(5);
-constexpr Clock::Length resting_pull_pause = std::chrono::seconds(15);
+constexpr Clock::Length resting_pull_pause = std::chrono::seconds(17);
+constexpr Clock::Length yielding_max = std::chrono::seconds(3);
 constexpr Clock::Length backlog_life = std::chrono::seconds(1);
 // A migration's lock can fail a read or two, which must not show the watcher as stopped.
 constexpr Clock::Length brief_failure_max = std::chrono::seconds(5);
@@ -47,15 +43,17 @@ Synchronizer::Synchronizer(ConnectionOptions queue, ConnectionOptions control,
     : self_(std::move(self)),
       findings_(findings),
       queue_(std::move(queue)),
-      control_(std::move(control)) {
-  for (const Source& source : sources) kinds_.emplace_back(*this, source);
+      control_(std::move(control)),
+      sharing_(self_, sources, findings_, queue_, control_) {
+  for (const Source& source : sources) kinds_.emplace_back(source);
 }
 
 Synchronizer::~Synchronizer() {
   thread_.reset();
   // A stop must not wait for a database that does not respond, least of all once for each kind.
   for (Tracked& kind : kinds_) {
-    if (!kind.is_unreachable && !kind.is_detached && !kind.sharing.announce_stop()) break;
+    if (!kind.is_unreachable && !kind.is_detached && !sharing_.announce_stop(kind.source.kind))
+      break;
   }
 }
 
@@ -114,17 +112,37 @@ bool Synchronizer::is_resting(const Tracked& kind) {
 
 bool Synchronizer::is_due(const Tracked& kind) {
   const Clock::Time now = BootClock::now();
-  return now >= kind.due && (now >= kind.resting_due || !is_resting(kind));
+  return now >= kind.due &&
+         (now >= std::min(kind.resting_due, kind.resting_pull_due) || !is_resting(kind));
+}
+
+void Synchronizer::share_results() {
+  std::vector<std::string> readable;
+  for (const Tracked& kind : kinds_) {
+    if (kind.failure.empty()) readable.push_back(kind.source.kind);
+  }
+  sharing_.exchange_if_due(readable);
 }
 
 void Synchronizer::step() noexcept {
-  const bool is_requested = kinds_.size() == 1 || may_have_requests();
+  const Clock::Time began = BootClock::now();
+  bool is_requested = may_have_requests();
+  const std::set<std::string> settled = is_requested ? std::set<std::string>() : settled_kinds();
+  Clock::Time shared;
   for (Tracked& kind : kinds_) {
     try {
-      if (is_requested || is_due(kind)) {
+      // The pulls of many kinds must neither let the reports expire, nor keep a command waiting.
+      if (BootClock::now() >= shared + synchronizer_step) {
+        share_results();
+        if (!is_requested && &kind != &kinds_.front()) is_requested = may_have_requests();
+        shared = BootClock::now();
+      }
+      if (!is_requested && settled.contains(kind.source.kind)) {
+        kind.due = began + pull_pause_min;
+        kind.resting_due = next_exchange(began);
+        update_mirror(kind, true);
+      } else if (is_requested || is_due(kind)) {
         synchronize_if_due(kind);
-      } else if (kind.failure.empty()) {
-        kind.sharing.exchange_if_due();
       }
     } catch (const std::exception& error) {
       const auto* const store = dynamic_cast<const StoreError*>(&error);
@@ -142,16 +160,13 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
       {source.kind});
   const bool is_requested = !requests.is_null(0, 0);
   const Clock::Time started = BootClock::now();
-  if (!is_requested && !is_due(kind)) {
-    if (kind.failure.empty()) kind.sharing.exchange_if_due();
-    return;
-  }
+  if (!is_requested && !is_due(kind)) return;
 
   // Requeueing a parked job also releases it, and that must arrive before the verdict.
   const Parameter verdicts = take_verdicts(control_, source, std::nullopt, self_.name);
   std::string holds;
   kind.due = started + pull_pause_min;
-  kind.resting_due = started + resting_period;
+  kind.resting_due = next_exchange(started);
   try {
     holds = exchange_holds(kind);
   } catch (const StoreError&) {
@@ -163,18 +178,13 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   };
   send_verdicts(control_, call, source, verdicts);
   if (is_requested) {
-    kind.sharing.exchange(std::string(requests.text(0, 1)));
+    sharing_.exchange(source.kind, std::string(requests.text(0, 1)));
+    pull(kind);
   } else {
-    kind.sharing.exchange_if_due();
+    sharing_.exchange_if_due({source.kind});
+    // A parked job must be mirrored, even if it is healthy.
+    update_mirror(kind, holds == "{}");
   }
-  // A parked job must be mirrored, even if it is healthy.
-  if (holds == "{}" && is_resting(kind)) renew_mirror(kind);
-  // During a mass requeue, a pull would copy thousands of jobs that are about to leave.
-  const Findings::Summary found = findings_.summary(source.kind);
-  const bool yields = started < found.backlog_seen + backlog_life && found.failures.empty() &&
-                      kind.failure.empty() && started < kind.resting_pull_due + resting_period;
-  const bool is_pull_due = started >= kind.resting_pull_due || !is_resting(kind);
-  if (is_requested || (is_pull_due && !yields)) pull(kind);
   repeat_holds(source, holds);
   control(R"(
       WITH served AS (
@@ -189,17 +199,19 @@ void Synchronizer::synchronize_if_due(Tracked& kind) {
   if (!std::exchange(kind.failure, {}).empty()) {
     log::info("{}: the queue is readable again", source.kind);
     log::forget_repeats();
-    kind.sharing.set_readable(true);
+    sharing_.set_readable(source.kind, true);
   }
 }
 
-// One call repeats only some, and a command on a temporary server must see them all.
-void Synchronizer::repeat_holds(const Source& source, const std::string& holds) {
-  for (std::int64_t before = std::numeric_limits<std::int64_t>::max();;) {
-    const std::int64_t left =
-        control("SELECT ql3_watch.repeat_holds($1, $2)", {source.kind, holds}).integer(0, 0);
-    if (left == 0 || left >= std::exchange(before, left)) return;
-  }
+void Synchronizer::update_mirror(Tracked& kind, bool may_renew) {
+  if (may_renew && is_resting(kind)) renew_mirror(kind);
+  const Clock::Time now = BootClock::now();
+  if (now < kind.resting_pull_due && is_resting(kind)) return;
+  // During a mass requeue, a pull would copy thousands of jobs that are about to leave.
+  const bool yields = now < findings_.backlog_seen() + backlog_life &&
+                      findings_.summary(kind.source.kind).failures.empty() &&
+                      kind.failure.empty() && now < kind.resting_pull_due + yielding_max;
+  if (!yields) pull(kind);
 }
 
 // If the surveys before and after a pull found the same jobs, and the pull found no others, the
@@ -225,11 +237,8 @@ void Synchronizer::pull(Tracked& kind) {
   // The mirror would look healthy, although no death is noticed.
   if (!found.failures.empty()) throw std::runtime_error(found.failures.begin()->second);
   const PullOptions options{found.has_claimed && !found.is_surveyed,
-                            !self_.publishes && kind.sharing.is_checked_elsewhere(), [&] {
-                              for (Tracked& each : kinds_) {
-                                if (each.failure.empty()) each.sharing.exchange_if_due();
-                              }
-                            }};
+                            !self_.publishes && sharing_.is_checked_elsewhere(kind.source.kind),
+                            [this] { share_results(); }};
   const Clock::Time started = BootClock::now();
   try {
     kind.has_unmirrored_jobs = pull_jobs(control_, queue_, kind.source, options) > 0;
@@ -246,79 +255,11 @@ void Synchronizer::pull(Tracked& kind) {
   kind.resting_pull_due = started + resting_pull_pause;
 }
 
-// An event is read before the hold that it describes, so the log is never ahead of the holds.
-std::string Synchronizer::exchange_holds(Tracked& kind) {
-  const Source& source = kind.source;
-  Parameter events, last_event;
-  if (source.is_shared()) {
-    const Result unsent = control("SELECT * FROM ql3_watch.unsent_events($1, $2)",
-                                  {source.kind, source.registration});
-    events = unsent.optional_text(0, 0);
-    last_event = unsent.optional_text(0, 1);
-  }
-  const Result changes = control("SELECT * FROM ql3_watch.hold_changes($1)", {source.kind});
-  std::string script;
-  if (!changes.is_null(0, 0) || !changes.is_null(0, 1)) {
-    script = fmt::format(R"(
-        SET LOCAL lock_timeout = '3s';
-        LOCK TABLE {0}.ql3_watch_holds IN EXCLUSIVE MODE;
-        DELETE FROM {0}.ql3_watch_holds WHERE token = ANY ({3}::uuid[]);
-        INSERT INTO {0}.ql3_watch_holds SELECT '{1}', key, value FROM jsonb_each_text({2})
-            ON CONFLICT DO NOTHING;)",
-                         source.schema, source.kind,
-                         presets::sql_literal(changes.optional_text(0, 0).value_or("{}")),
-                         presets::sql_literal(changes.optional_text(0, 1).value_or("{}")));
-  }
-  if (events) {
-    script += fmt::format("SELECT {}.ql3_watch_log('{}', '{{}}', {});", source.schema, source.kind,
-                          presets::sql_literal(*events));
-  }
-  const Result shared = call_shared(kind, script);
-  if (last_event) {
-    control(
-        "WITH sent AS (UPDATE ql3_watch.audit_places SET sent_event = $2"
-        " WHERE registration = $1 AND sent_event < $2) SELECT 1",
-        {source.registration, last_event});
-  }
-  return shared.optional_text(0, 0).value_or("{}");
-}
-
-// Runs the statements `changes`, and returns the kind's holds.
-Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
-  const Source& source = kind.source;
-  Recurring read;
-  // No requeue is possible without the logs, so their loss must be noticed before a worker dies.
-  const std::string logs = fmt::format(
-      " AND NOT EXISTS (SELECT FROM {0}.ql3_watch_history, {0}.ql3_watch_events WHERE false)",
-      source.schema);
-  read.add(
-      fmt::format("SELECT (SELECT jsonb_object_agg(id, h) FROM {0}.ql3_watch_holds AS h"
-                  " WHERE h.kind = s.kind) FROM {0}.ql3_watch_sources AS s WHERE kind = {1}{2}",
-                  source.schema, read.argument(source.kind), source.is_shared() ? logs : ""));
-  try {
-    Result rows =
-        changes.empty()
-            ? queue_.call(source, read)
-            : queue_.call(source, fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}{}",
-                                              source.schema, changes, read.plain_script()));
-    kind.is_detached = rows.rows() == 0;
-    if (!kind.is_detached) return rows;
-  } catch (const StoreError& error) {
-    if (error.code() != StoreCode::not_ready) throw;
-    // The last kind takes that table with it.
-    kind.is_detached = error.server().message.find("ql3_watch_sources") != std::string::npos;
-    if (!kind.is_detached) {
-      throw StoreError(error.sqlstate(),
-                       {failure_reason(error) + "; repair it with: ql3 watch --yes", "", ""});
-    }
-  }
-  throw StoreError(StoreCode::unknown_kind, "the kind was detached");
-}
-
 void Synchronizer::report_failure(Tracked& kind, const std::string& reason) {
   kind.due = std::max(kind.due, BootClock::now() + pull_pause_min);
   if (kind.failure.empty()) kind.failing_since = BootClock::now();
-  kind.sharing.set_readable(BootClock::now() < kind.failing_since + brief_failure_max);
+  sharing_.set_readable(kind.source.kind,
+                        BootClock::now() < kind.failing_since + brief_failure_max);
   if (std::exchange(kind.failure, reason) != reason) {
     log::error("{}: cannot read the queue: {}", kind.source.kind, reason);
   }

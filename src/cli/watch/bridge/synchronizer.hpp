@@ -6,7 +6,9 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/watch/bridge/sharing.hpp"
@@ -33,12 +35,9 @@ class Synchronizer {
 
  private:
   struct Tracked {
-    Tracked(Synchronizer& owner, const Source& watched)
-        : source(watched),
-          sharing(owner.self_, watched, owner.findings_, owner.queue_, owner.control_) {}
+    explicit Tracked(Source watched) : source(std::move(watched)) {}
 
     const Source source;
-    Sharing sharing;
     Clock::Time due;
     // While the survey rests: the time of the next pull, and of the next exchange of holds.
     Clock::Time resting_pull_due;
@@ -56,9 +55,12 @@ class Synchronizer {
   bool may_have_requests() noexcept;
   bool is_resting(const Tracked& kind);
   bool is_due(const Tracked& kind);
+  std::set<std::string> settled_kinds() noexcept;
+  void share_results();
   void step() noexcept;
   void synchronize_if_due(Tracked& kind);
   void repeat_holds(const Source& source, const std::string& holds);
+  void update_mirror(Tracked& kind, bool may_renew);
   void renew_mirror(Tracked& kind);
   void pull(Tracked& kind);
   std::string exchange_holds(Tracked& kind);
@@ -69,6 +71,7 @@ class Synchronizer {
   Findings& findings_;
   Remote queue_;
   Connection control_;
+  Sharing sharing_;
   std::list<Tracked> kinds_;
   std::unique_ptr<Heartbeat> thread_;
 };
