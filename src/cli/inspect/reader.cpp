@@ -51,23 +51,20 @@ const std::vector<presets::Queue>& QueueReader::queues() {
     return queue.installed_revision == 0 && !queue.has_columns;
   });
   obstacles_.clear();
-  owned_tables_.clear();
   expires_ = BootClock::now() + detection_age_max;
   return queues_;
 }
 
 bool QueueReader::owns_table(const presets::Queue& queue, const std::string& schema,
                              const std::string& name) {
-  const std::vector<Parameter> table = {schema, name, queue.owner};
-  if (owned_tables_.contains(table)) return true;
-  const Result found = connection_.query(
-      "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n"
-      " WHERE n.oid = c.relnamespace AND n.nspname = $1::name AND c.relname = $2::name"
-      " AND c.relkind IN ('r', 'p') AND pg_catalog.pg_get_userbyid(relowner) = $3::name",
-      table, inspection_limit);
-  // In the queue's schema, another role may put a view in the place of a dropped table.
-  if (found.rows() > 0 && schema != queue.schema) owned_tables_.insert(table);
-  return found.rows() > 0;
+  const Parameter parameters[] = {schema, name, queue.owner};
+  return connection_
+             .query(
+                 "SELECT FROM pg_catalog.pg_class AS c, pg_catalog.pg_namespace AS n"
+                 " WHERE n.oid = c.relnamespace AND n.nspname = $1::name AND c.relname = $2::name"
+                 " AND c.relkind IN ('r', 'p') AND pg_catalog.pg_get_userbyid(relowner) = $3::name",
+                 parameters, inspection_limit)
+             .rows() > 0;
 }
 
 bool QueueReader::has_table(const presets::Queue& queue, const std::string& suffix) {
@@ -79,7 +76,8 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 std::string QueueReader::damage(const presets::Queue& queue) {
   if (queue.installed_revision != queue.preset.revision) return {};
   const std::string& kind = queue.settings.kind;
-  if (intact_kinds_.contains(kind)) {
+  // After a detach, another role could create a schema of the same name.
+  if (intact_kinds_.contains(kind) && has_table(queue, "deaths")) {
     try {
       rows(queue, "SELECT @home@.@prefix@_intact(true)");
       return presets::find_drift(connection_, queue);

@@ -49,9 +49,8 @@ class QueueReader {
   std::string raised_result_;
   Connection connection_;
   std::vector<presets::Queue> queues_;
-  std::map<std::string, std::string> obstacles_;   // by owner
-  std::set<std::vector<Parameter>> owned_tables_;  // schema, name and owner
-  std::set<std::string> intact_kinds_;             // at their last check
+  std::map<std::string, std::string> obstacles_;  // by owner
+  std::set<std::string> intact_kinds_;            // at their last check
   Clock::Time expires_;
 };
 
