@@ -133,8 +133,7 @@ CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
 void add_lock_limits(CLI::App& app, presets::LockLimits& into) {
   add_duration(app, "--lock-wait", into.wait, std::chrono::seconds(1), std::chrono::hours(24),
                "how long to retry while the queue's table is locked (default 10min)");
-  add_duration(app, "--lock-limit", into.hold, Milliseconds(300), std::chrono::minutes(5),
-               "how long one try may block writes to that table (default 800ms)");
+  presets::add_lock_limit(app, into);
 }
 
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
@@ -195,6 +194,7 @@ void add_relation_options(CLI::App& app, AttachOptions& into) {
 // freed before the command runs.
 void note_first_given(std::span<CLI::Option* const> options, std::string& into) {
   for (CLI::Option* const option : options) {
+    if (!option->get_envname().empty()) continue;
     option->each([option, &into](const std::string&) {
       if (into.empty()) into = option->get_name();
     });

@@ -227,6 +227,7 @@ const Command watch_command(
       add_dsn_option(app, options->setup.database.dsn);
       app.add_flag("--wait", options->wait, "wait for a database or queue that does not exist yet");
       presets::add_queue_options(app, options->setup.queue);
+      presets::add_lock_limit(app, options->setup.queue.locks);
       add_consent_options(app, options->setup.consent);
       CLI::Option* const control =
           app.add_option("--control", options->control, "use the extension in this other database")

@@ -33,6 +33,12 @@ void add_time_limit(CLI::App& app, const char* name, std::optional<Milliseconds>
 
 }  // namespace
 
+void add_lock_limit(CLI::App& app, LockLimits& into) {
+  add_duration(app, "--lock-limit", into.hold, Milliseconds(300), std::chrono::minutes(5),
+               "how long a change may block the queue's writers (default 800ms)")
+      ->envname("QL3_LOCK_LIMIT");
+}
+
 CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   app.add_option("--max-deaths", into.max_deaths,
                  "fail a job when this many of its workers have died (default: the queue's "

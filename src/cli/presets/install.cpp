@@ -50,8 +50,8 @@ void retry_while_locked(const Queue& queue, const LockLimits& limits,
               {fmt::format("the server is too slow to change {} within {}", table,
                            to_text(limits.hold)),
                error.server().message,
-               "Repeat the command when the server is less loaded. Or pass --lock-limit to ql3 "
-               "attach or ql3 detach, which then blocks the table's writers for longer."});
+               "Repeat the command when the server is less loaded. Or raise --lock-limit, which "
+               "blocks the table's writers for longer."});
         }
         log::info("the server was too slow to change {} within {}; retrying", table,
                   to_text(limits.hold));
