@@ -134,7 +134,8 @@ class Examination {
                                                       hidden_registries_.front())));
     }
     for (const presets::Queue& queue : reader.queues()) {
-      if (is_covered(queue.settings.kind)) examine_queue(reader, queue);
+      if (is_covered(queue.settings.kind) || awaits_first_watcher(queue))
+        examine_queue(reader, queue);
     }
     for (const auto& [kind, supervision] : supervision_) {
       if (is_covered(kind) && std::ranges::count(report_.kinds, kind) == 0)
@@ -162,6 +163,12 @@ class Examination {
 
   bool is_covered(const std::string& kind) const {
     return options_.covers_setup || counts_.contains(kind);
+  }
+
+  // A migration has installed the preset since the watcher started, so no control database has it.
+  bool awaits_first_watcher(const presets::Queue& queue) const {
+    return watch::is_routed() && queue.installed_revision > 0 && report_.sees_watchers &&
+           !supervision_.contains(queue.settings.kind);
   }
 
   void examine_notifier() {
@@ -227,6 +234,9 @@ class Examination {
       finding.state = "unsupervised";
       finding.fix =
           fmt::format("start ql3 {}, and keep it running", is_watched ? "watch" : "supervise");
+      if (is_watched && report_.watcher_seen && !supervision_[kind].watched) {
+        finding.fix = "restart ql3 watch with --yes; it looks for new queues only when it starts";
+      }
     }
     if (counts.paused) {
       report("paused", "Recovery is paused for ", *counts.paused).next = {
@@ -343,6 +353,8 @@ class Examination {
   void examine_view(inspect::QueueReader& reader, const std::string& kind) {
     report_.kinds.push_back(kind);
     read_jobs(reader.connection(), kind);
+    // This may also be a preset whose schema was dropped.
+    if (counts_.contains(kind) && counts_[kind]->unreadable) return;
     add(warning("custom_source",
                 "this is a custom source, so its waiting jobs and idle workers are not checked",
                 "to check them, attach its table with --table")

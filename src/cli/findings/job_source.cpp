@@ -60,7 +60,7 @@ std::optional<oncall::Job> JobSource::find(const std::string& kind, const std::s
           {.kind = kind, .id = id, .worker = oncall::label_worker(row[0]), .age = row.age(1)});
       set_details(jobs.back(), row[0]);
     }
-  } else {
+  } else if (control_ != nullptr) {
     jobs = oncall::read_jobs(*control_, {.kind = kind, .id = id, .with_details = false});
     add_details(*control_, jobs);
   }
@@ -71,6 +71,8 @@ std::optional<oncall::Job> JobSource::find(const std::string& kind, const std::s
 std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) {
   std::vector<oncall::Row> rows;
   if (const auto found = watched_.find(kind); found == watched_.end()) {
+    // A queue that is installed, but has never been watched, has no history.
+    if (control_ == nullptr) return std::nullopt;
     if (!loops_) loops_ = oncall::read_crash_loops(*control_);
     rows = loops_.value_or(rows);
   } else if (found->second.is_shared()) {
