@@ -31,6 +31,7 @@ struct SourceName {
   std::string pulse = {};         // the preset's function, with its schema, if it has one
   std::string is_vacant = {};     // likewise
   std::string intact = {};        // likewise, its check for damage
+  std::string view_owner = {};    // when the source was described
 
   bool is_shared() const { return revision >= 2; }
 };

@@ -14,8 +14,7 @@ std::string set_local_role(const std::string& role) {
   return role.empty() ? "" : "SET LOCAL ROLE " + presets::sql_identifier(role) + ";\n";
 }
 
-// parse_ident() does not know the U& form.
-std::string name_parts(std::string_view quoted) {
+std::string without_escapes(std::string_view quoted) {
   constexpr std::size_t escape_digits = 4;
   std::string plain;
   bool inside = false;
@@ -31,7 +30,11 @@ std::string name_parts(std::string_view quoted) {
       plain += quoted[at];
     }
   }
-  return "parse_ident(" + presets::sql_literal(plain) + ")";
+  return plain;
+}
+
+std::string name_parts(std::string_view quoted) {
+  return "parse_ident(" + presets::sql_literal(without_escapes(quoted)) + ")";
 }
 
 }  // namespace ql3::cli::watch

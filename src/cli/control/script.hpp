@@ -18,6 +18,9 @@ Result query_pinned(Connection& connection, const std::string& statements);
 // The rest of the transaction runs as this role. Empty for an empty name.
 std::string set_local_role(const std::string& role);
 
+// The same name without the U& form, which parse_ident() and to_regclass() do not know.
+std::string without_escapes(std::string_view quoted);
+
 // An expression of type text[] with the parts of a name that sql_identifier() has quoted.
 std::string name_parts(std::string_view quoted);
 

@@ -39,7 +39,7 @@ class Bridge final : public SurveyStore, public ClaimStore {
   std::string stop_overdue(const std::string& kind) {
     if (pulses_.is_vacant(kind)) return {};
     const Source& source = sources_.at(kind);
-    return std::string(queue_.call(source, stop_overdue_script(source)).text(0, 0));
+    return std::string(queue_.call(Scope::shared(source), stop_overdue_script(source)).text(0, 0));
   }
 
   // A TakeDelivery.

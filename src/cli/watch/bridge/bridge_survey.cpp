@@ -91,7 +91,8 @@ SightingsByName Bridge::read_sightings(const std::string& kind,
                                        std::span<const std::string> names) {
   const Source& source = sources_.at(kind);
   if (auto early = side_reads_.take_sightings(kind, names)) return std::move(*early);
-  SightingsByName found = read_sighting_rows(queue_.call(source, sightings_call(source, names)));
+  SightingsByName found =
+      read_sighting_rows(queue_.call(Scope::shared(source), sightings_call(source, names)));
   side_reads_.note_names(kind, names);
   return found;
 }
@@ -100,7 +101,7 @@ void Bridge::record_sightings(const std::string& kind, const SightingsByName& si
                               std::span<const std::string> used_names) {
   const Source& source = sources_.at(kind);
   side_reads_.forget();
-  queue_.call(source, record_sightings_script(source, sightings, used_names));
+  queue_.call(Scope::shared(source), record_sightings_script(source, sightings, used_names));
 }
 
 Presence::Places Bridge::heartbeat(const std::string& owner,
@@ -115,7 +116,8 @@ Presence::Places Bridge::heartbeat(const std::string& owner,
     if (!heartbeats_) heartbeats_.emplace(heartbeat_connection(queue_options_, owner));
     const Source& source = sources_.at(group.front().kind);
     try {
-      const Result rows = heartbeats_->call(source, heartbeat_call(source, owner, group));
+      const Result rows =
+          heartbeats_->call(Scope::shared(source), heartbeat_call(source, owner, group));
       for (int row = 0; row < rows.rows(); ++row) {
         places[std::string(rows.text(row, 0))].emplace(rows.text(row, 1));
       }

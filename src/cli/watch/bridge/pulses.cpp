@@ -46,13 +46,15 @@ Pulses::ByKind Pulses::call(std::string Source::*function) {
   ByKind values;
   for (const auto& [key, group] : groups) {
     std::string query;
+    Scope scope = Scope::shared(*group.front());
     for (const Source* source : group) {
+      scope.add(*source);
       query += fmt::format("{} {}()", query.empty() ? "SELECT" : ",", source->*function);
     }
     Recurring statement;
     statement.add(query);
     try {
-      const Result row = queue_.call(*group.front(), statement);
+      const Result row = queue_.call(scope, statement);
       for (std::size_t at = 0; at < group.size(); ++at) {
         const Parameter value = row.optional_text(0, static_cast<int>(at));
         resumes_.erase(group[at]->kind);

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "cli/control/script.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::watch {
@@ -55,22 +54,21 @@ Result Remote::attempt(const std::function<Result()>& work) {
   }
 }
 
-Result Remote::run(const SourceName& source, const std::string& script) {
-  return connection_.query_script(remote_call_start + set_local_role(source.owner) + script,
-                                  remote_call_limit);
+Result Remote::run(const Scope& scope, const std::string& script) {
+  return connection_.query_script(remote_call_start + scope.script() + script, remote_call_limit);
 }
 
-Result Remote::call(const SourceName& source, const std::string& statements) {
-  return attempt([&] { return run(source, statements); });
+Result Remote::call(const Scope& scope, const std::string& statements) {
+  return attempt([&] { return run(scope, statements); });
 }
 
 // Returns nullopt if the plain script must run.
-std::optional<Result> Remote::run_prepared(const SourceName& source, const Recurring& statements) {
+std::optional<Result> Remote::run_prepared(const Scope& scope, const Recurring& statements) {
   const std::string script = plans_.script(statements, connection_.own_backend(remote_call_limit));
   if (script.empty()) return std::nullopt;
   const Clock::Time started = BootClock::now();
   try {
-    Result rows = run(source, script);
+    Result rows = run(scope, script);
     plans_.note_run(statements, BootClock::now() - started);
     return rows;
   } catch (const StoreError& error) {
@@ -84,11 +82,11 @@ std::optional<Result> Remote::run_prepared(const SourceName& source, const Recur
   }
 }
 
-Result Remote::call(const SourceName& source, const Recurring& statements) {
+Result Remote::call(const Scope& scope, const Recurring& statements) {
   return attempt([&] {
-    if (std::optional<Result> prepared = run_prepared(source, statements)) return *prepared;
+    if (std::optional<Result> prepared = run_prepared(scope, statements)) return *prepared;
     const Clock::Time started = BootClock::now();
-    Result rows = run(source, statements.plain_script());
+    Result rows = run(scope, statements.plain_script());
     plans_.note_run(statements, BootClock::now() - started);
     return rows;
   });

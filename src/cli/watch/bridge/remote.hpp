@@ -8,7 +8,7 @@
 #include <span>
 #include <string>
 
-#include "cli/control/registration.hpp"
+#include "cli/watch/bridge/scope.hpp"
 #include "cli/watch/bridge/recurring.hpp"
 #include "client/base/retry.hpp"
 #include "client/connection.hpp"
@@ -22,10 +22,9 @@ class Remote {
  public:
   explicit Remote(ConnectionOptions options) : connection_(std::move(options)) {}
 
-  // Runs as the owner of the source's shared tables, and returns the rows of the last SELECT.
-  // Throws StoreError, also if the server is read-only.
-  Result call(const SourceName& source, const std::string& statements);
-  Result call(const SourceName& source, const Recurring& statements);
+  // Returns the rows of the last SELECT. Throws StoreError, also if the server is read-only.
+  Result call(const Scope& scope, const std::string& statements);
+  Result call(const Scope& scope, const Recurring& statements);
 
   // See Connection. Other calls wait for await_notification().
   void listen(const std::string& channel);
@@ -33,8 +32,8 @@ class Remote {
 
  private:
   Result attempt(const std::function<Result()>& work);
-  Result run(const SourceName& source, const std::string& script);
-  std::optional<Result> run_prepared(const SourceName& source, const Recurring& statements);
+  Result run(const Scope& scope, const std::string& script);
+  std::optional<Result> run_prepared(const Scope& scope, const Recurring& statements);
 
   std::mutex mutex_;
   Connection connection_;

@@ -131,7 +131,7 @@ void Sharing::exchange_group(const Group& group, const std::string& requested) {
       {"requested", call.argument(requested, "text[]")}};
   call.add(fill_script(read_shared_query, values));
   try {
-    const Result shared = queue_.call(source, call);
+    const Result shared = queue_.call(Scope::shared(source), call);
     for (int row = 0; Share * share : group) load(*share, shared, row++);
   } catch (const StoreError& error) {
     log_failed_exchange(source.kind, error);
@@ -201,7 +201,7 @@ bool Sharing::announce_stop(const std::string& kind) {
   const Recurring call = publication({&share}, true);
   if (!share.source.is_shared() || call.is_empty()) return true;
   try {
-    queue_.call(share.source, call.plain_script());
+    queue_.call(Scope::shared(share.source), call.plain_script());
   } catch (const StoreError& error) {
     log::write(log::Rank::debug, error.what());  // the report expires by itself
     return !error.sqlstate().empty();

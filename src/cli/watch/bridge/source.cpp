@@ -161,11 +161,10 @@ SourceName resolve_source(Connection& queue, const std::string& kind, const std:
 
 Source describe_source(Remote& queue, const SourceName& name) {
   const Result rows = queue.call(
-      name,
-      fmt::format("SELECT attname, format_type(atttypid, NULL) FROM pg_attribute"
-                  " WHERE attrelid = (SELECT typrelid FROM pg_type WHERE oid = pg_typeof(NULL::{}))"
-                  " AND attnum > 0 AND NOT attisdropped",
-                  name.view));
+      name, fmt::format("SELECT attname, format_type(atttypid, NULL), pg_get_userbyid(typowner)"
+                        " FROM pg_attribute JOIN pg_type AS t ON typrelid = attrelid"
+                        " WHERE t.oid = pg_typeof(NULL::{}) AND attnum > 0 AND NOT attisdropped",
+                        name.view));
   std::map<std::string, std::string> types;
   for (int row = 0; row < rows.rows(); ++row) types.emplace(rows.text(row, 0), rows.text(row, 1));
 
@@ -183,6 +182,7 @@ Source describe_source(Remote& queue, const SourceName& name) {
   }
   for (const auto& column : types) source.columns.push_back(column.first);
   source.has_start_time = types["started_at"] == time_type;
+  source.view_owner = rows.text(0, 2);
   return source;
 }
 

@@ -55,7 +55,7 @@ std::set<std::string> Synchronizer::settled_kinds() noexcept {
           "SELECT kind FROM {0}.ql3_watch_sources WHERE kind = ANY ({1}){2}"
           " EXCEPT SELECT kind FROM {0}.ql3_watch_holds",
           schema, read.argument(array_parameter(kinds), "text[]"), and_logs_exist(source)));
-      const Result there = queue_.call(source, read);
+      const Result there = queue_.call(Scope::shared(source), read);
       for (int row = 0; row < there.rows(); ++row) settled.emplace(there.text(row, 0));
     }
   } catch (const std::exception& error) {
@@ -121,9 +121,10 @@ Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
   try {
     Result rows =
         changes.empty()
-            ? queue_.call(source, read)
-            : queue_.call(source, fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}{}",
-                                              source.schema, changes, read.plain_script()));
+            ? queue_.call(Scope::shared(source), read)
+            : queue_.call(Scope::shared(source),
+                          fmt::format("SELECT FROM {}.ql3_watch_sources WHERE false; {}{}",
+                                      source.schema, changes, read.plain_script()));
     kind.is_detached = rows.rows() == 0;
     if (!kind.is_detached) return rows;
   } catch (const StoreError& error) {

@@ -1,0 +1,51 @@
+#include "cli/watch/bridge/scope.hpp"
+
+#include <fmt/format.h>
+
+#include "cli/control/script.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/watch/bridge/remote.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+// An owner that is a member of the current role gains nothing from having its code run.
+constexpr const char* owner_check_block = R"(
+DECLARE
+  lost constant text := relation FROM unnest({}::text[], {}::name[]) AS wanted (relation, owner)
+    WHERE (SELECT pg_get_userbyid(relowner) = owner OR pg_has_role(relowner, current_user, 'USAGE')
+             FROM pg_class WHERE oid = to_regclass(relation)) IS NOT TRUE LIMIT 1;
+BEGIN
+  IF lost IS NOT NULL THEN
+    RAISE undefined_table USING MESSAGE =
+      format('relation %s does not exist or has a new owner; restart with: ql3 watch --yes', lost);
+  END IF;
+END)";
+
+}  // namespace
+
+Scope::Scope(const SourceName& source) : Scope(shared(source)) { add(source); }
+
+Scope Scope::shared(const SourceName& source) {
+  Scope scope;
+  scope.role_ = source.owner;
+  scope.require(source.schema + ".ql3_watch_sources", source.owner);
+  return scope;
+}
+
+// The owners are unknown until the source has been registered and described.
+void Scope::require(const std::string& relation, const std::string& owner) {
+  if (owner.empty()) return;
+  relations_.push_back(without_escapes(relation));
+  owners_.push_back(owner);
+}
+
+std::string Scope::script() const {
+  if (relations_.empty()) return set_local_role(role_);
+  const std::string check =
+      fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_));
+  return fmt::format("{}DO {};", set_local_role(role_), presets::sql_literal(check));
+}
+
+}  // namespace ql3::cli::watch
