@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "cli/control/script.hpp"
-#include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/remote.hpp"
 
 namespace ql3::cli::watch {
@@ -11,7 +10,7 @@ namespace ql3::cli::watch {
 namespace {
 
 // An owner that is a member of the current role gains nothing from having its code run.
-constexpr const char* owner_check_block = R"(
+constexpr const char* owner_check_block = R"(DO $$
 DECLARE
   lost constant text := relation FROM unnest({}::text[], {}::name[]) AS wanted (relation, owner)
     WHERE (SELECT pg_get_userbyid(relowner) = owner OR pg_has_role(relowner, current_user, 'USAGE')
@@ -21,7 +20,7 @@ BEGIN
     RAISE undefined_table USING MESSAGE =
       format('relation %s does not exist or has a new owner; restart with: ql3 watch --yes', lost);
   END IF;
-END)";
+END $$;)";
 
 }  // namespace
 
@@ -43,9 +42,8 @@ void Scope::require(const std::string& relation, const std::string& owner) {
 
 std::string Scope::script() const {
   if (relations_.empty()) return set_local_role(role_);
-  const std::string check =
-      fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_));
-  return fmt::format("{}DO {};", set_local_role(role_), presets::sql_literal(check));
+  return set_local_role(role_) +
+         fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_));
 }
 
 }  // namespace ql3::cli::watch
