@@ -41,12 +41,13 @@ CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_attempt(
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 DECLARE
-  wanted constant @source@.id%TYPE := $1;  -- of the column's type, so that an index applies
+  wanted @source@;  -- %TYPE does not accept the U& form of a name
 BEGIN
+  wanted.id := $1;  -- of the column's type, so that an index applies
   SELECT true, job.incarnation, job.incarnation_state, @stop_is_futile@
     INTO listed, holder, holder_state, futile
     FROM @wanted_job@ AS job
-   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+   WHERE job.id = wanted.id AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
 -- Include: stalls

@@ -2250,12 +2250,13 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_attempt(
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 DECLARE
-  wanted constant ql3_queue_river.ql3_river_source.id%TYPE := $1;  -- of the column's type, so that an index applies
+  wanted ql3_queue_river.ql3_river_source;  -- %TYPE does not accept the U& form of a name
 BEGIN
+  wanted.id := $1;  -- of the column's type, so that an index applies
   SELECT true, job.incarnation, job.incarnation_state, false
     INTO listed, holder, holder_state, futile
     FROM ql3_queue_river.ql3_river_source AS job
-   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+   WHERE job.id = wanted.id AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
 -- --restart-stalled. Supervisors time each queue whose due jobs are not taken, and name the workers

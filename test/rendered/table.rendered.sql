@@ -3202,8 +3202,9 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_attempt(
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 DECLARE
-  wanted constant ql3_queue_jobs.ql3_jobs_source.id%TYPE := $1;  -- of the column's type, so that an index applies
+  wanted ql3_queue_jobs.ql3_jobs_source;  -- %TYPE does not accept the U& form of a name
 BEGIN
+  wanted.id := $1;  -- of the column's type, so that an index applies
   SELECT true, job.incarnation, job.incarnation_state, (SELECT coalesce(bool_or(by_taker), ql3_queue_jobs.ql3_jobs_inferred_ending()) FROM ql3_queue_jobs.ql3_jobs_endings) IS FALSE OR EXISTS (
          SELECT FROM ql3_queue_jobs.ql3_jobs_attempts AS a, unnest(a.holders) AS other
           WHERE a.id = job.id AND other IS DISTINCT FROM job.incarnation
@@ -3212,7 +3213,7 @@ BEGIN
                              WHERE id = other AND released_at IS NOT NULL))
     INTO listed, holder, holder_state, futile
     FROM ql3_queue_jobs.ql3_jobs_source AS job
-   WHERE job.id = wanted AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
+   WHERE job.id = wanted.id AND job.run_id::text = job_run AND job.lost_at = job_lost_at;
 END $$;
 
 -- --restart-stalled. Supervisors time each queue whose due jobs are not taken, and name the workers
