@@ -1,3 +1,13 @@
+-- The whole source; the argument gives its row type. Planning the source takes longer than reading
+-- 200 jobs, so the reads that lead to a requeue share this plan. It must still work once the job
+-- table has grown.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_few_jobs(anyelement) RETURNS SETOF anyelement
+LANGUAGE plpgsql STABLE ROWS 200 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off SET enable_material = off SET jit = off AS $$
+BEGIN
+  RETURN QUERY SELECT * FROM @source@;
+END $$;
+
 -- Reading the source costs little more for a batch than for one job. So when "ql3 watch" names its
 -- batch, this notes each job whose worker has certainly ended, with the version of its row. That
 -- stays true until the row is written, which changes its xmin.
@@ -6,10 +16,14 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
   ql3_ids constant @id_type@[] := current_setting('ql3_transition.batch');
 BEGIN
-  PERFORM set_config('ql3_transition.batch', '', true),
-          set_config('@cache@_dead', string_agg(
-            format(@version_format@, s.id, s.run_id, s.lost_at,
-                   (SELECT row_xmin FROM @home@.@records@ AS a WHERE a.id = s.id)), ''), true)
-     FROM @home@.@prefix@_running_jobs(@home@.@prefix@_intact_when_planned()) AS s
-    WHERE s.id = ANY (ql3_ids) AND s.incarnation_state IN ('exited', 'expired');
+  PERFORM set_config('ql3_transition.batch', '', true);
+  IF EXISTS (SELECT FROM @home@.@records@ OFFSET 200) THEN
+    PERFORM @note_dead_jobs@
+       FROM @locked_job@ AS s
+      WHERE s.id = ANY (ql3_ids) AND s.incarnation_state IN ('exited', 'expired');
+  ELSE
+    PERFORM @note_dead_jobs@
+       FROM @home@.@prefix@_few_jobs(NULL::@source@) AS s
+      WHERE s.id = ANY (ql3_ids) AND s.incarnation_state IN ('exited', 'expired');
+  END IF;
 END $$;

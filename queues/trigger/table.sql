@@ -182,6 +182,11 @@ NOT EXISTS (SELECT FROM @home@.@records@ AS a
 -- Define: version_format
 '(%L %s %s %s)'
 
+-- Define: note_dead_jobs
+set_config('@cache@_dead', string_agg(
+              format(@version_format@, s.id, s.run_id, s.lost_at,
+                     (SELECT row_xmin FROM @home@.@records@ AS a WHERE a.id = s.id)), ''), true)
+
 -- Define: note_requeue
 UPDATE @home@.@records@
      SET holders = NULL, taker = '', deaths = CASE WHEN death.failed THEN 0 ELSE ql3_deaths END

@@ -30,6 +30,7 @@ struct SourceName {
   std::string job_table = {};     // quoted; of a preset that is about to be registered
   std::string pulse = {};         // the preset's function, with its schema, if it has one
   std::string is_vacant = {};     // likewise
+  std::string few_jobs = {};      // likewise
   std::string intact = {};        // likewise, its check for damage
   std::string view_owner = {};    // when the source was described
 

@@ -17,6 +17,7 @@ namespace {
 // The database times a stall from the first check that sees it, and forgets it after a minute.
 constexpr std::chrono::milliseconds stall_check_pause_min{1'500};
 constexpr std::chrono::milliseconds stall_check_pause_max{30'000};
+constexpr std::chrono::seconds overrun_check_delay_max{3};
 
 // Logs a stop. Returns the pause until the next check, if the reply asks for one.
 std::optional<Clock::Length> follow_stop_reply(const std::string& kind, const std::string& text) {
@@ -41,9 +42,10 @@ std::optional<Clock::Length> follow_stop_reply(const std::string& kind, const st
 
 }  // namespace
 
-void OverrunCheck::run_if_due(const std::string& kind) {
+void OverrunCheck::run_if_due(const std::string& kind, bool has_backlog) {
   KindState& state = kinds_[kind];
   if (kind == "dispatch" || BootClock::now() < state.due) return;
+  if (has_backlog && BootClock::now() < state.due + overrun_check_delay_max) return;
   Clock::Length pause = interval_;
   try {
     pause = follow_stop_reply(kind, stop_overdue_(kind)).value_or(interval_);

@@ -19,8 +19,9 @@ class OverrunCheck {
   OverrunCheck(StopOverdue stop_overdue, Clock::Length interval)
       : stop_overdue_(std::move(stop_overdue)), interval_(interval) {}
 
-  // A failure is logged, and never holds up recovery.
-  void run_if_due(const std::string& kind);
+  // A failure is logged, and never holds up recovery. A check briefly yields to a backlog of
+  // requeues.
+  void run_if_due(const std::string& kind, bool has_backlog);
 
  private:
   struct KindState {

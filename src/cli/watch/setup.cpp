@@ -119,6 +119,8 @@ class SourceSetup {
           if (!source.reads_names) {
             source.pulse = home + "." + queue.preset.prefix() + "_pulse";
             source.is_vacant = home + "." + queue.preset.prefix() + "_is_vacant";
+            if (queue.settings.table)
+              source.few_jobs = home + "." + queue.preset.prefix() + "_few_jobs";
           }
         }
         source.has_holders = queue.settings.table && queue.preset.form == presets::Form::trigger;

@@ -103,6 +103,11 @@ class Bridge final : public SurveyStore, public ClaimStore {
     return read(source, what, [&] { return queue_.call(source, statements); });
   }
   Result read(const Source& source, Findings::Read what, const std::function<Result()>& query);
+  // After a failure the size is unknown.
+  Source sized(const Source& source) {
+    const Findings::Summary found = findings_.summary(source.kind);
+    return source.sized_for(found.failures.empty() ? found.census.jobs : 0);
+  }
   void refresh(const Source& source, FreshRows& rows);
   std::map<std::string, std::string> confirm(const Source& source, const FreshRows& named,
                                              const std::vector<ClaimedTarget>& claimed);

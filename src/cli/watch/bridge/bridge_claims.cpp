@@ -37,7 +37,7 @@ Result Bridge::read(const Source& source, Findings::Read what,
 void Bridge::refresh(const Source& source, FreshRows& rows) {
   try {
     const std::string fresh = read_ahead_[source.kind].read(
-        source, rows.ids, rows.lost_ats, [&](const std::string& query) {
+        sized(source), rows.ids, rows.lost_ats, [&](const std::string& query) {
           return read(source, Findings::Read::claimed_jobs, query);
         });
     const Parameter parameters[] = {source.kind, fresh, array_parameter(rows.ids)};

@@ -54,7 +54,7 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
                  CASE WHEN '' IN (TABLE held) OR id IN (TABLE held) THEN 'no'
                       ELSE 'now' END AS claim
             FROM ({}) AS listed) AS job ORDER BY job.lost_at)",
-      source.schema, kind, source.jobs_query(from, workers));
+      source.schema, kind, sized(source).jobs_query(from, workers));
   JobsByWorker jobs =
       read_surveyed_jobs(read(source, Findings::Read::jobs,
                               Source::batch_settings(from) + select_surveyed_jobs(with_holds)));

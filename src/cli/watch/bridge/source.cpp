@@ -74,6 +74,16 @@ bool Source::names_workers() const {
   return has("worker_name") || has("incarnation_state") || has("pod") || has("host");
 }
 
+// See queues/trigger/table-read-ahead.sql.
+Source Source::sized_for(std::int64_t jobs) const {
+  constexpr std::int64_t few_jobs_max = 200;
+  Source sized = *this;
+  if (!few_jobs.empty() && jobs > 0 && jobs <= few_jobs_max) {
+    sized.view = fmt::format("{}(NULL::{})", few_jobs, view);
+  }
+  return sized;
+}
+
 // If many jobs have the same lost_at, the planner expects few after the position, and sorts them
 // all for each batch.
 std::string Source::batch_settings(const SurveyPosition& from) {

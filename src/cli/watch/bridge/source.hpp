@@ -33,6 +33,9 @@ struct Source : SourceName {
   // Whether the built-in probes can find a job's worker.
   bool names_workers() const;
 
+  // The source from which to build the queries that list and claim jobs, if it has so many.
+  Source sized_for(std::int64_t jobs) const;
+
   // Statements that must precede a query on the batch.
   static std::string batch_settings(const SurveyPosition& from);
   // Adds a query on the batch to `call`, which has its arguments, and runs it. Throws StoreError.
