@@ -1439,10 +1439,18 @@ SET lock_timeout = '10ms' SET enable_nestloop = off SET jit = off AS $$
 DECLARE
   -- Workers under SERIALIZABLE leave all of the work to a supervisor.
   budget constant integer := CASE WHEN pg_trigger_depth() > 0 THEN 512 ELSE 2048 END * 1024;
+  size bigint;
+  state text;
 BEGIN
+  -- Once a minute is enough for a large table that has stopped growing.
+  size := pg_relation_size('ql3_queue_jobs.ql3_jobs_attempts');
+  state := concat_ws(' ', size, date_trunc('minute', now()));
+  IF pg_trigger_depth() = 0 AND size > 512 * 1024 AND current_setting('ql3_preset.worker_0_pruned', true) = state THEN
+    RETURN;
+  END IF;
   -- After a rename, another role could create a view under the job table's name. Two fetches that
   -- prune at once could each wait for a record that the other has deleted.
-  IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND random() * pg_relation_size('ql3_queue_jobs.ql3_jobs_attempts') < budget
+  IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable') AND random() * size < budget
      AND (SELECT pg_get_userbyid(relowner) = current_user
             FROM pg_class WHERE oid = to_regclass('"public"."jobs"'))
      AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
@@ -1465,6 +1473,9 @@ BEGIN
       SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings)
        LIMIT 1
     $prune$;
+    IF pg_trigger_depth() = 0 THEN
+      PERFORM set_config('ql3_preset.worker_0_pruned', state, false);
+    END IF;
   END IF;
 EXCEPTION WHEN OTHERS THEN
   NULL;  -- The job must still be recorded. A later fetch prunes.

@@ -24,6 +24,9 @@ constexpr Clock::Length long_pull_rest_max = std::chrono::seconds(15);
 // their own pull. The sum of these two must be well below the life of a mirror.
 constexpr Clock::Length resting_pull_pause = std::chrono::seconds(17);
 constexpr Clock::Length yielding_max = std::chrono::seconds(3);
+// A large source is counted less often, but within a minute.
+constexpr std::int64_t jobs_per_skip = 5'000;
+constexpr std::int64_t skipped_pulls_max = 2;
 constexpr Clock::Length backlog_life = std::chrono::seconds(1);
 // A migration's lock can fail a read or two, which must not show the watcher as stopped.
 constexpr Clock::Length brief_failure_max = std::chrono::seconds(5);
@@ -214,22 +217,34 @@ void Synchronizer::update_mirror(Tracked& kind, bool may_renew) {
   if (!yields) pull(kind);
 }
 
-// If the surveys before and after a pull found the same jobs, and the pull found no others, the
-// later survey takes the place of the next pull.
+// Takes the place of a pull while the survey rests.
 void Synchronizer::renew_mirror(Tracked& kind) {
   const Findings::Census census = findings_.summary(kind.source.kind).census;
-  const Clock::Time due = census.begun + resting_pull_pause;
-  if (census.version != kind.pulled_census || due <= kind.resting_pull_due) return;
-  const Milliseconds age = std::chrono::ceil<Milliseconds>(BootClock::now() - census.begun);
-  const Result renewed =
-      control(R"(
+  if (census.version != kind.pulled_census) return;
+  const Clock::Time now = BootClock::now();
+  if (census.begun + resting_pull_pause > kind.resting_pull_due) {
+    // The surveys before and after the last pull found the same jobs. Its count must agree.
+    if (extend_mirror(kind, census.begun, std::to_string(census.jobs))) kind.skipped_pulls = 0;
+  } else if (now >= kind.resting_pull_due &&
+             kind.skipped_pulls < std::min(census.jobs / jobs_per_skip, skipped_pulls_max)) {
+    // The pulse shows that all jobs are still healthy, so only their count ages.
+    if (extend_mirror(kind, now, std::nullopt)) ++kind.skipped_pulls;
+  }
+}
+
+// Returns false if the last pull found a job that needs a check, or another number than `jobs`.
+bool Synchronizer::extend_mirror(Tracked& kind, Clock::Time from, const Parameter& jobs) {
+  const Milliseconds age = std::chrono::ceil<Milliseconds>(BootClock::now() - from);
+  const Result renewed = control(R"(
       WITH renewed AS (
         UPDATE ql3_watch.pulls SET pulled_at = pg_catalog.now() - $2::bigint * interval '1 ms'
-         WHERE kind = $1 AND error IS NULL AND unmirrored = $3
+         WHERE kind = $1 AND error IS NULL AND (unmirrored = $3) IS NOT FALSE
            AND NOT EXISTS (SELECT FROM ql3_watch.jobs WHERE kind = $1) RETURNING 1)
       SELECT FROM renewed)",
-              {kind.source.kind, std::to_string(age.count()), std::to_string(census.jobs)});
-  if (renewed.rows() > 0) kind.resting_pull_due = due;
+                                 {kind.source.kind, std::to_string(age.count()), jobs});
+  if (renewed.rows() == 0) return false;
+  kind.resting_pull_due = from + resting_pull_pause;
+  return true;
 }
 
 void Synchronizer::pull(Tracked& kind) {
@@ -250,6 +265,7 @@ void Synchronizer::pull(Tracked& kind) {
     throw;
   }
   kind.due = next_pull(started);
+  kind.skipped_pulls = 0;
   kind.pulled_version = found.version;
   kind.pulled_census = found.census.version;
   kind.resting_pull_due = started + resting_pull_pause;

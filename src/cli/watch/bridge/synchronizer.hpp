@@ -44,6 +44,7 @@ class Synchronizer {
     Clock::Time resting_due;
     std::int64_t pulled_version = -1;  // of the results
     std::int64_t pulled_census = -1;   // its version before the last pull
+    std::int64_t skipped_pulls = 0;    // since the last count
     std::string failure;
     Clock::Time failing_since;
     bool is_unreachable = false;  // that failure was not a server's reply
@@ -62,6 +63,7 @@ class Synchronizer {
   void repeat_holds(const Source& source, const std::string& holds);
   void update_mirror(Tracked& kind, bool may_renew);
   void renew_mirror(Tracked& kind);
+  bool extend_mirror(Tracked& kind, Clock::Time from, const Parameter& jobs);
   void pull(Tracked& kind);
   std::string exchange_holds(Tracked& kind);
   Result call_shared(Tracked& kind, const std::string& changes);
