@@ -22,6 +22,17 @@ std::ptrdiff_t urgency_rank(std::string_view state) {
   return std::ranges::find(order, state) - order.begin();
 }
 
+// A claim copies the job of a silent wrapper before the watcher has counted the healthy jobs again.
+bool has_since_stopped(const Worker& counted, const KindCounts& counts) {
+  return !counted.incarnation.empty() &&
+         std::ranges::any_of(counts.groups, [&](const JobGroup& group) {
+           const Worker& listed = group.worker.facts;
+           return listed.incarnation == counted.incarnation && group.state != "alive" &&
+                  listed.incarnation_state != counted.incarnation_state &&
+                  !listed.incarnation_state.starts_with("child_");
+         });
+}
+
 void add_kind_workers(const std::string& kind, KindCounts& counts, WorkerList& list) {
   std::ranges::stable_sort(counts.groups, {},
                            [](const JobGroup& each) { return urgency_rank(each.state); });
@@ -54,7 +65,9 @@ WorkerList read_workers(Connection& connection, const Parameter& kind) {
     if (counts.hides_ages || counts.leaves_jobs_out) {
       list.gaps.push_back(name + ": ql3 watch does not report the workers of all jobs");
     }
-    for (const Row& row : read_unmirrored_workers(connection, name)) counts.add_group(row);
+    for (const Row& row : read_unmirrored_workers(connection, name)) {
+      if (!has_since_stopped(worker_of_columns(row[1]), counts)) counts.add_group(row);
+    }
     add_kind_workers(name, counts, list);
   }
   const auto rank = [](const WorkerSummary& worker) {
