@@ -276,6 +276,16 @@ SELECT substr(setting, length('timezone=') + 1) FROM pg_db_role_setting, unnest(
  ORDER BY setrole DESC, setdatabase DESC LIMIT 1
 $$;
 
+-- The whole source; the argument gives its row type. Planning the source takes longer than reading
+-- 200 jobs, so the reads that lead to a requeue share this plan. It must still work once the job
+-- table has grown. Both forms have it, because a running watcher calls it after a change of form.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_few_jobs(anyelement) RETURNS SETOF anyelement
+LANGUAGE plpgsql STABLE ROWS 200 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off SET enable_material = off SET jit = off AS $$
+BEGIN
+  RETURN QUERY SELECT * FROM @source@;
+END $$;
+
 -- Include: table-read-ahead
 
 -- Include: transition

@@ -74,7 +74,7 @@ bool Source::names_workers() const {
   return has("worker_name") || has("incarnation_state") || has("pod") || has("host");
 }
 
-// See queues/trigger/table-read-ahead.sql.
+// See few_jobs in queues/common/table.sql.
 Source Source::sized_for(std::int64_t jobs) const {
   constexpr std::int64_t few_jobs_max = 200;
   Source sized = *this;
