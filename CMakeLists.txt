@@ -17,6 +17,7 @@ option(QL3_BUILD_TESTS "build the unit tests" ON)
 # Not every Debian that has a server has what only the program needs.
 option(QL3_BUILD_PROGRAM "build the program ql3" ON)
 option(QL3_UNITY "compile the sources in a few large units (requires Python)" ON)
+set(QL3_UNITY_OPTIONS "" CACHE STRING "options of tools/unity")
 set(QL3_PARTS "" CACHE PATH "link the CLI statically, with the libraries in this folder (make packages)")
 
 include(GNUInstallDirs)
@@ -38,7 +39,7 @@ endif()
 
 add_library(ql3_options INTERFACE)
 string(REPLACE " " ";" sanitizer_flags "${SAN}")
-target_compile_options(ql3_options INTERFACE -Wall -Wextra -Wconversion ${sanitizer_flags})
+target_compile_options(ql3_options INTERFACE -Wall -Wextra -Wconversion -Wno-sign-conversion ${sanitizer_flags})
 target_link_options(ql3_options INTERFACE ${sanitizer_flags})
 # CMake 3.24 has a property for this; Debian 12's 3.25 honours it, older ones ignore it.
 if(CMAKE_COMPILE_WARNING_AS_ERROR AND CMAKE_VERSION VERSION_LESS 3.24)
@@ -56,7 +57,7 @@ function(ql3_units result name)
   set(units ${ARGN})
   if(QL3_UNITY AND Python3_FOUND)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tools/unity ${ARGN})
-    execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/unity
+    execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/unity ${QL3_UNITY_OPTIONS}
                             ${CMAKE_BINARY_DIR}/unity/${name} ${ARGN}
                     OUTPUT_VARIABLE units OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE status)
     if(NOT status EQUAL 0)
@@ -111,7 +112,7 @@ if(QL3_BUILD_PROGRAM)
   execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/view-names OUTPUT_VARIABLE views)
   target_compile_definitions(ql3 PRIVATE QL3_VERSION="${PROJECT_VERSION}" QL3_VIEWS="${views}")
   # Most of it is read once, at the start: what a supervisor keeps of it in memory is to be small.
-  target_compile_options(ql3 PRIVATE -Os)
+  target_compile_options(ql3 PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Os>)
   install(TARGETS ql3 RUNTIME)
   # The program finds them beside itself: here too.
   install(DIRECTORY queues DESTINATION ${CMAKE_INSTALL_DATADIR}/ql3)

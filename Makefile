@@ -8,6 +8,10 @@ PREFIX ?= /usr/local
 JOBS ?= $(shell nproc)
 SAN ?=
 
+# Lets ccache reuse the objects of another checkout.
+export CCACHE_BASEDIR ?= $(CURDIR)
+export CCACHE_NOHASHDIR ?= true
+
 # -j is ours to choose only when the caller has not.
 parallel = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(JOBS))
 again = $(MAKE) --no-print-directory

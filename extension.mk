@@ -15,8 +15,9 @@ endif
 
 # Sources are compiled in a few large units, unless DEV=1 is set or Python is missing.
 unity := $(if $(filter 1,$(DEV)),,$(if $(shell command -v python3),yes))
+quick := $(filter quick,$(DEV))
 # $(call units,NAME,SOURCES): the files to compile.
-units = $(if $(unity),$(or $(shell tools/unity build/unity/$1 $2),$(error tools/unity failed)),$2)
+units = $(if $(unity),$(or $(shell tools/unity $(if $(quick),--by-folder) build/unity/$1 $2),$(error tools/unity failed)),$2)
 # The test modules below replace these two objects.
 replaceable = src/pg/module.cpp src/pg/session/contract.cpp
 UNITS := $(call units,extension,$(filter-out $(replaceable),$(SOURCES))) $(replaceable)
@@ -55,7 +56,7 @@ endif
 endif
 
 # These follow the server's flags and override them. -g1 is enough for backtraces; packagers pass -g in COPT.
-UNITY_FLAGS ?= $(if $(filter -g%,$(COPT)),-g,-g1)
+UNITY_FLAGS ?= $(if $(filter -g%,$(COPT)),-g,-g1)$(if $(quick), -Og)
 
 # PGXS on Debian knows no header dependencies, and objects outside src/ keep the sources clean. The
 # flags file makes a change of compiler or flags rebuild everything.
