@@ -1,6 +1,7 @@
 """What every test in Python needs: TAP, waiting, and a throw-away server."""
 
 import atexit
+import itertools
 import os
 import re
 import subprocess
@@ -13,6 +14,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 THROWAWAY = os.environ.get("QL3_THROWAWAY", f"{ROOT}/test/tools/throwaway")
 
 _count = {True: 0, False: 0}
+# A test that moves data between servers needs different system identifiers, and each template has its own.
+_templates = itertools.cycle("12345678")
 
 
 def ok(good, name, detail=""):
@@ -77,7 +80,8 @@ class Throwaway:
         owner = os.getpid()
         atexit.register(lambda: self.stop() if os.getpid() == owner else None)
         what = ["standby", self.dir, primary.dir] if primary else ["start", self.dir]
-        said = subprocess.run([THROWAWAY, *what, *settings], check=True, stdout=subprocess.PIPE, text=True).stdout
+        said = subprocess.run([THROWAWAY, *what, *settings], env={**os.environ, "QL3_TEMPLATE": next(_templates)},
+                              check=True, stdout=subprocess.PIPE, text=True).stdout
         words = dict(re.findall(r"(PG[A-Z]+)=(\S+)", said))
         self.host, self.port, self.data = words["PGHOST"], words["PGPORT"], words["PGDATA"]
         # Elsewhere than `dir` where the server's user cannot come there.
