@@ -131,13 +131,16 @@ tools: deps-world
 	@test/tools/unpack-tools build/tools
 	@test/tools/install-queues build/queues
 
+releases: deps-world
+	@JOBS='$(JOBS)' test/releases/build-all '$(PG_CONFIG)'
+
 # The two gates have the names they have in PostgreSQL's tree.
 check: deps-check ## run the quick tests: static, unit, regress, isolation, quick
 	+@$(again) $(parallel) pgroot units
 	@test/run static unit regress isolation quick
 
 check-world: deps-world ## run CI's tests: all but the sanitizers, the packages and the long campaigns
-	+@$(again) $(parallel) pgroot units tools
+	+@$(again) $(parallel) pgroot units tools releases
 	@test/run static unit regress isolation t lint
 
 check-static: pgroot ## static checks of sources and exported symbols
@@ -146,7 +149,7 @@ check-unit: deps-check pgroot units ## unit tests
 check-regress: pgroot ## regression tests
 check-isolation: pgroot ## isolation specs
 check-quick: deps-check pgroot ## the integration tests listed in test/quick
-check-t: deps-world pgroot tools ## all integration tests (test/t)
+check-t: deps-world pgroot tools releases ## all integration tests (test/t)
 check-sanitize: sanitized ## unit and regression tests under sanitizers (QL3_STRESS=full adds CLI and isolation tests)
 check-valgrind: pgroot ## some regression tests with the server under valgrind (TOPICS="claim settle")
 check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind: check-%:
@@ -155,8 +158,8 @@ check-static check-lint check-unit check-regress check-isolation check-quick che
 check-model: deps-world ## every run and mutant of the protocol's models; check-world has a sample
 	@QL3_MODEL=all test/t/model
 
-check-sources: deps-world pgroot tools ## every scenario with every source; check-world has a sample
-	@test/t/sources --all
+check-sources: deps-world pgroot tools releases ## every scenario with every source; check-world has a sample
+	@QL3_SAMPLE=all QL3_LAYER_SECONDS=28800 test/run sources
 
 check-deploy: deps-world pgroot tools ## the setups of docs/2-deploy/platforms.md under systemd, Docker and the kubelet; needs root
 	@test/run deploy
@@ -242,4 +245,4 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
-	check-model check-sources check-deploy check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools clean help
+	check-model check-sources check-deploy check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools releases clean help

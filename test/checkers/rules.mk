@@ -28,57 +28,34 @@ sources.test-client = $(filter-out $(sources.test-core) $(call find,test/unit,cl
 embedded := $(patsubst src/%,$(unified)/embedded/%.inc,$(call find,src/cli,*.sql))
 inputs := $(call find,src test/unit,*.[ch]pp) $(call find,src,*.inc) $(embedded) test/checkers/rules.mk
 
+static_checks = clang tidy tidy-new tidy-exempt cppcheck
+ifneq ($(filter-out $(static_checks),$(MAKECMDGOALS)),)
 all_units := $(foreach part,$(parts),\
 	$(or $(shell tools/unity $(unified)/$(part) $(sources.$(part))),$(error tools/unity failed)))
+endif
 # $(call outputs,PARTS,PATTERN): one file name for each unit of these parts.
 outputs = $(patsubst $(unified)/%.cpp,$2,$(filter $(addprefix $(unified)/,$(addsuffix -%,$1)),$(all_units)))
 
-# clang-tidy reports the same warnings for the core and the extension. The unit tests are checked in the long form only.
-clang: $(call outputs,client cli $(if $(QL3_STRESS),test-core test-client),build/clang/%.done)
-build/clang/%.done: $(unified)/%.cpp $(inputs)
-	@mkdir -p $(@D)
-	@echo 'CLANG $*'
-	@$(CLANG) $(language) $(warnings) -Werror -fsyntax-only $<
-	@touch $@
+# FILES limits these checks to some sources.
+clang tidy-exempt: $(embedded)
+	@CLANG='$(CLANG)' test/checkers/analyze $@ $(or $(FILES),$(foreach part,$(parts),$(sources.$(part)))) -- $(language) $(warnings)
+tidy-new: $(embedded)
+	@mkdir -p build/$@/include && ln -sfn $(CURDIR)/src/client build/$@/include/ql3
+	@test/checkers/analyze $@ $(FILES) -- $(language) -isystem build/$@/include $(warnings)
+tidy: tidy-new tidy-exempt
+cppcheck: $(embedded)
+	@test/checkers/analyze $@ $(FILES) -- -Isrc -I$(unified)/embedded
 
 # The CLI includes its SQL files as string literals, as in CMakeLists.txt.
 $(embedded): $(unified)/embedded/%.inc: src/%
 	@mkdir -p $(@D)
-	@{ printf 'R"sql('; cat $<; echo ')sql"'; } >$@
+	@{ printf 'R"sql('; cat $<; echo ')sql"'; } >$@.$$$$ && mv $@.$$$$ $@
 
 # The same units with another compiler: CXX=g++-11.
 other: $(call outputs,$(parts),build/other/$(CXX)/%.done)
 build/other/$(CXX)/%.done: $(unified)/%.cpp $(inputs)
 	@mkdir -p $(@D)
 	@$(CXX) $(language) $(warnings) -Wno-subobject-linkage -Werror -O1 -fPIC -c -o /dev/null $<
-	@touch $@
-
-# Of the files in exempt.txt, those of the client and the CLI are checked in the long form only.
-tidy: tidy-new $(call outputs,core pg $(if $(QL3_STRESS),client cli),build/tidy/%.done)
-build/tidy/%.done: $(unified)/%.cpp .clang-tidy $(inputs)
-	@mkdir -p $(@D)
-	@echo 'TIDY $*'
-	@clang-tidy --quiet --checks='clang-diagnostic-*' --warnings-as-errors='*' $< -- $(language) $(warnings) \
-		2>build/tidy/$*.log || { cat build/tidy/$*.log >&2; exit 1; }
-	@touch $@
-
-# Every other C++ file. The static analyzer's default depth would take longer than all other checks together.
-ifneq ($(filter tidy tidy-new,$(MAKECMDGOALS)),)
-tidy_units := $(or $(shell test/checkers/tidy-units build/tidy-new),$(error test/checkers/tidy-units failed))
-endif
-shallow = -Xclang -analyzer-config -Xclang mode=shallow,max-nodes=20000
-tidy-new: $(tidy_units:.cpp=.done)
-$(tidy_units:.cpp=.done): %.done: %.cpp .clang-tidy test/checkers/exempt.txt $(inputs) $(call find,test demo examples bench,*.[ch]pp)
-	@mkdir -p $(@D)/include && ln -sfn $(CURDIR)/src/client $(@D)/include/ql3
-	@echo 'TIDY $(*F)'
-	@clang-tidy --quiet --warnings-as-errors='*' --header-filter=. --line-filter="$$(cat $(@D)/filter.json)" $< -- \
-		$(language) -isystem $(@D)/include $(warnings) $(shallow) 2>$*.log || { cat $*.log >&2; exit 1; }
-	@touch $@
-
-cppcheck: build/cppcheck.done
-build/cppcheck.done: $(inputs)
-	@cppcheck --quiet --std=c++20 --language=c++ --enable=warning,performance,portability --inline-suppr \
-		--suppress=passedByValue --error-exitcode=1 -Isrc -I$(unified)/embedded src
 	@touch $@
 
 # KIND=address: AddressSanitizer and UBSanitizer, of everything. KIND=thread: ThreadSanitizer, of what has threads.
@@ -88,8 +65,11 @@ sanitize.address = -fsanitize=address,undefined -fno-wrapv -DUSE_ASSERT_CHECKING
 sanitize.thread = -fsanitize=thread
 out = build/$(KIND)
 flags = $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
-# With ASan, clang compiles the programs in half the time of g++. Its TSan aborts when a forked child detaches a thread.
-compile = $(if $(filter address,$(KIND)),$(CLANG),$(CXX)) $(flags)
+# Without optimization, clang compiles the programs in half the time of g++. Its TSan aborts when a forked child detaches a thread.
+compiler.address = $(CLANG)
+compiler.unoptimized = $(shell command -v $(CLANG))
+ccache := $(shell command -v ccache)
+compile = $(ccache) $(or $(compiler.$(KIND)),$(CXX)) $(flags)
 # A kernel with 32 bits of address randomization can load a position-independent program into ASan's heap.
 link.address = -no-pie
 libraries = $(link.$(KIND)) -lpq -lcurl -lssl -lcrypto -lfmt -lpthread
@@ -103,7 +83,7 @@ $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk | $(embedded)
 $(out)/extension/%.o: $(unified)/%.cpp test/checkers/rules.mk
 	@mkdir -p $(@D)
 	@echo 'CXX $* ($(KIND), extension)'
-	@$(CXX) $(flags) -MMD -MP -c -o $@ $<
+	@$(ccache) $(CXX) $(flags) -MMD -MP -c -o $@ $<
 
 $(out)/bin/ql3: $(call objects,core client cli)
 	@mkdir -p $(@D) $(out)/share/ql3 && ln -sfn ../../../../queues $(out)/share/ql3/queues
@@ -133,4 +113,4 @@ demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
 
 -include $(wildcard $(out)/*.d $(out)/extension/*.d)
 
-.PHONY: clang other tidy tidy-new cppcheck sanitized demo
+.PHONY: $(static_checks) other sanitized demo

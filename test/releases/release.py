@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import psycopg2
-from tap import ROOT, Throwaway
+from tap import ROOT, Throwaway, link_or_copy
 
 HERE = Path(__file__).parent
 PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
@@ -105,7 +105,7 @@ class Server(Throwaway):
         shutil.rmtree(self.files, ignore_errors=True)
         self.files.mkdir(parents=True)
         atexit.register(shutil.rmtree, self.files)
-        output("cp", "-al", PGROOT.resolve(), self.files / "pgroot")
+        link_or_copy(PGROOT.resolve(), self.files / "pgroot")
         os.environ["QL3_PGROOT"] = str(self.files / "pgroot")
         super().__init__(name)
         settings = dict(line.split("=", 1) for line in Path(self.dir, "throwaway").read_text().splitlines())

@@ -5,19 +5,21 @@ import concurrent.futures
 import contextlib
 import importlib
 import os
+import random
 import time
 import traceback
-import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
 import tap
+from sample import SAMPLE
 
 from suite.site import MissingPrivilege, Server, Site
 from suite.sources import SOURCES, Source
 
 MODES = ("supervise", "watch")
 SCENARIOS = []
+CELLS_PER_PART = 8
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,6 +38,10 @@ class Cell:
 
     def __str__(self):
         return f"{self.scenario.name} {self.source.name} {self.mode}"
+
+    @property
+    def word(self):
+        return f"{self.source.name}:{self.scenario.name}:{self.mode}"
 
     def obstacle(self):
         return next(filter(None, (rule(self.source, self.mode) for rule in self.scenario.unless)), None)
@@ -78,28 +84,50 @@ def cells_of(each):
     return [Cell(each, source, mode) for source in SOURCES for mode in MODES]
 
 
-def ci_cells(each):
-    """A checksum of the names chooses, so that a new scenario changes no other's cell."""
-    cells = [cell for cell in cells_of(each) if not cell.obstacle()]
-    kinds = dict.fromkeys(cell.source.name for cell in cells if cell.source.has_trigger) if each.ci == "all" else each.ci
-    groups = ([[cell for cell in cells if cell.source.name == kind] for kind in kinds] if kinds
-              else [[cell for cell in cells if cell.source.has_trigger] or cells])
-    if each.ci != "all":
-        groups = [groups[zlib.crc32(each.name.encode()) % len(groups)]]
-    return [group[zlib.crc32(str(group[0]).encode()) // 7 % len(group)] for group in groups]
+def choose(subject, cells):
+    """Each choice has its own seed, so that a new scenario changes no other's cell."""
+    return max(cells, key=lambda cell: random.Random(f"{SAMPLE} {subject} {cell}").random())
 
 
-def select(words, everything):
+def sample_of(cells):
+    """At least one of these cells for every scenario and for every source."""
+    cells = [cell for cell in cells if not cell.obstacle()]
+    chosen = []
+    for each in dict.fromkeys(cell.scenario for cell in cells):
+        own = [cell for cell in cells if cell.scenario is each]
+        with_trigger = [cell for cell in own if cell.source.has_trigger] or own
+        if each.ci == "all":
+            groups = by_source(with_trigger)
+        else:
+            groups = [[cell for cell in own if cell.source.name in (each.ci or ())] or with_trigger]
+        chosen += [choose("scenario", group) for group in groups]
+    covered = {cell.source for cell in chosen}
+    return chosen + [choose("source", group) for group in by_source(cells) if group[0].source not in covered]
+
+
+def by_source(cells):
+    return [group for source in SOURCES if (group := [cell for cell in cells if cell.source is source])]
+
+
+def select(words):
     """Words name scenarios, their files, sources and modes. A part that no word names is unrestricted."""
     def parts(cell):
-        return {cell.scenario.name, *cell.scenario.name.split(".")}, {cell.source.name, cell.source.name.replace("_", "-")}, {cell.mode}
+        return ({cell.scenario.name, *cell.scenario.name.split(".")}, {cell.source.name, cell.source.name.replace("_", "-")},
+                {cell.mode}, {cell.word})
 
-    cells = [cell for each in SCENARIOS for cell in (cells_of if everything else ci_cells)(each)]
-    known = [set().union(*names) for names in zip(*(parts(cell) for each in SCENARIOS for cell in cells_of(each)), strict=True)]
+    cells = [cell for each in SCENARIOS for cell in cells_of(each)]
+    known = [set().union(*names) for names in zip(*map(parts, cells), strict=True)]
     if unknown := set(words).difference(*known):
-        raise SystemExit(f"no scenario, source or mode is named {', '.join(sorted(unknown))}")
+        raise SystemExit(f"no scenario, source, mode or cell is named {', '.join(sorted(unknown))}")
     return [cell for cell in cells
             if all(not names & set(words) or own & set(words) for names, own in zip(known, parts(cell), strict=True))]
+
+
+def print_parts(cells):
+    """The cells of a part share a server, in which their queue is installed once."""
+    parts = [group[start:start + CELLS_PER_PART] for group in by_source(cells) for start in range(0, len(group), CELLS_PER_PART)]
+    for part in sorted(parts, key=len, reverse=True):
+        print(*(cell.word for cell in part))
 
 
 def run(server, cell):
@@ -131,13 +159,19 @@ def main():
                         help="run every cell of these scenarios, scenario files, sources and modes (default: $CELLS)")
     parser.add_argument("--all", action="store_true", help="run every cell")
     parser.add_argument("--list", action="store_true", help="print the cells instead of running them")
-    parser.add_argument("--jobs", type=int, default=2, help="cells at a time")
+    parser.add_argument("--jobs", type=int, default=1, help="cells at a time")
+    parser.add_argument("--parts", action="store_true", help="print the cells in groups, for test/tools/run-tap")
     arguments = parser.parse_args()
     for path in sorted(Path(__file__).parents[1].glob("scenarios/*.py")):
         importlib.import_module(f"scenarios.{path.stem}")
 
-    cells = select(arguments.words, arguments.all or bool(arguments.words))
+    cells = select(arguments.words)
+    if not (arguments.all or arguments.words or SAMPLE == "all"):
+        cells = sample_of(cells)
     applicable = [cell for cell in cells if not cell.obstacle()]
+    if arguments.parts:
+        print_parts(applicable)
+        return
     for cell in cells:
         if cell.obstacle():
             tap.note(f"{cell} does not apply: {cell.obstacle()}")
@@ -154,5 +188,7 @@ def main():
         for cell, (checks, seconds) in zip(applicable, pool.map(lambda cell: run(server, cell), applicable), strict=True):
             for good, name, detail in checks:
                 tap.ok(good, f"{cell}: {name}", detail)
+            if not all(good for good, _, _ in checks):
+                tap.note(f"to repeat this cell: test/run 'sources {cell.word}'")
             tap.note(f"{cell} took {seconds:.0f} s")
     tap.done()

@@ -43,9 +43,7 @@ def programs():
     if "KUBE_BIN" in os.environ:
         return os.environ["KUBE_BIN"]
     prefix = f"{ROOT}/build/tools/kubernetes"
-    os.makedirs(os.path.dirname(prefix), exist_ok=True)
-    # Two tests may get here at once.
-    subprocess.run(["flock", f"{prefix}.lock", f"{ROOT}/test/tools/install-conda", prefix, *PACKAGES], check=True)
+    subprocess.run([f"{ROOT}/test/tools/install-conda", "--shared", prefix, *PACKAGES], check=True)
     return f"{prefix}/bin"
 
 

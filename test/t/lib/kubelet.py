@@ -47,7 +47,7 @@ def isolate():
     """
     runtimes()
     os.environ["KUBE_BIN"] = kube_cluster.programs()
-    subprocess.run([f"{ROOT}/test/tools/install-conda", PREFIX, f"kubernetes-node={kube_cluster.VERSION}"], check=True)
+    subprocess.run([f"{ROOT}/test/tools/install-conda", "--shared", PREFIX, f"kubernetes-node={kube_cluster.VERSION}"], check=True)
     clone_newns, clone_newuts, clone_newnet = 0x20000, 0x4000000, 0x40000000
     if ctypes.CDLL(None, use_errno=True).unshare(clone_newns | clone_newuts | clone_newnet) != 0:
         raise OSError(ctypes.get_errno(), "unshare failed")

@@ -1,8 +1,6 @@
 """Installs packages that a test needs into build/tools, once."""
 
-import fcntl
 import pathlib
-import shutil
 import subprocess
 import sys
 
@@ -12,17 +10,11 @@ from tap import ROOT
 def install(name, *requirements):
     """Returns the directory to put on the path. A failed installation fails the test."""
     target = pathlib.Path(ROOT, "build/tools", name)
-    target.parent.mkdir(parents=True, exist_ok=True)
-    stamp, wanted = target / "installed", " ".join((sys.implementation.cache_tag, *requirements))
-    with open(f"{target}.lock", "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not stamp.exists() or stamp.read_text() != wanted:
-            shutil.rmtree(target, ignore_errors=True)
-            # pip compiles the modules. Tests write no bytecode, and would otherwise compile them at every import.
-            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
-                            "--root-user-action", "ignore", "--target", target, *requirements],
-                           check=True, stdout=sys.stderr, timeout=600)
-            stamp.write_text(wanted)
+    # pip compiles the modules. Tests write no bytecode, and would otherwise compile them at every import.
+    subprocess.run([f"{ROOT}/test/tools/cached", target, " ".join((sys.implementation.cache_tag, *requirements)),
+                    sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
+                    "--root-user-action", "ignore", "--target", target, *requirements],
+                   check=True, stdout=sys.stderr, timeout=600)
     return str(target)
 
 

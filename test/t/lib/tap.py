@@ -71,6 +71,12 @@ def until(condition, what, limit=120, passing=(), pause=0.02):
         time.sleep(pause)
 
 
+def link_or_copy(source, target):
+    """Copies a directory, with hard links if both are on one file system."""
+    linkable = os.stat(source).st_dev == os.stat(os.path.dirname(target)).st_dev
+    subprocess.run(["cp", "-al" if linkable else "-a", source, target], check=True)
+
+
 class Throwaway:
     """A server in a folder of this name, both gone when the test ends; with `primary` a standby of that one."""
 
