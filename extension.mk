@@ -24,7 +24,7 @@ UNITS := $(call units,extension,$(filter-out $(replaceable),$(SOURCES))) $(repla
 OBJS = $(UNITS:%.cpp=build/extension/%.o)
 
 # The server's headers are not ours to warn about: -isystem.
-PG_CPPFLAGS = -Isrc -isystem $(shell $(PG_CONFIG) --includedir-server)
+PG_CPPFLAGS = -Isrc -isystem $(shell $(PG_CONFIG) --includedir-server)$(if $(filter 1,$(ALLOW_UNTESTED)), -DQL3_ALLOW_UNTESTED)
 # -Wno-register: the headers of 15 and earlier still say `register`. COPT is what a package builder adds; PGXS gives it to C only.
 PG_CXXFLAGS = -std=c++20 -fvisibility=hidden -fvisibility-inlines-hidden -Wextra -Wconversion -Wno-register \
 	$(if $(unity),-Wno-subobject-linkage )$(if $(CI),-Werror) $(SAN) $(COPT)
@@ -56,7 +56,7 @@ endif
 endif
 
 # These follow the server's flags and override them. -g1 is enough for backtraces; packagers pass -g in COPT.
-UNITY_FLAGS ?= $(if $(filter -g%,$(COPT)),-g,-g1)$(if $(quick), -Og)
+UNITY_FLAGS ?= $(if $(filter -g%,$(COPT)),-g,-g1)$(if $(quick), -Og -Wno-maybe-uninitialized)
 
 # PGXS on Debian knows no header dependencies, and objects outside src/ keep the sources clean. The
 # flags file makes a change of compiler or flags rebuild everything.

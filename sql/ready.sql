@@ -188,9 +188,10 @@ SELECT change, caught(change) FROM (VALUES
   ('SET LOCAL TimeZone = ''Asia/Kathmandu'''),
   ('SET LOCAL quote_all_identifiers = on'),
   ('SET LOCAL bytea_output = escape'),
-  ('SET LOCAL standard_conforming_strings = off'),
   ('SET LOCAL extra_float_digits = -15'),
   ('SET LOCAL search_path = ql3, pg_temp')) AS v (change);
+-- From PostgreSQL 19 on, this setting cannot be turned off.
+SELECT caught(format('SET LOCAL standard_conforming_strings = %s', (current_setting('server_version_num')::int >= 190000)::text));
 
 -- Nothing that it finds is an error of the call: not even tables that are gone.
 SELECT caught('ALTER EXTENSION ql3 DROP TABLE ql3.schema_capabilities; DROP TABLE ql3.schema_capabilities')

@@ -170,7 +170,7 @@ void check_state(readiness& to) {
     to.run(memory_check, [&] { check_shared_memory(to); });
   }
   if (compat::is_tested) to.good(server_check, PG_VERSION);
-  else to.bad(server_check, PG_VERSION, "ql3 is tested on 13 to 18.");
+  else to.bad(server_check, PG_VERSION, "ql3 is tested on 13 to 19.");
   to.run(event_trigger_check, [&] {
     rows const found = event_triggers.run(params());
     std::optional<std::string_view> const names = found.maybe_text(0, 1);

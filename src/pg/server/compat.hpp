@@ -3,6 +3,11 @@
 
 #include "pg/server/server.hpp"
 
+// The extension uses the server's internals, so code that compiles for a new major version can still crash it.
+#if PG_VERSION_NUM >= 200000 && !defined(QL3_ALLOW_UNTESTED)
+#error "ql3 has not been tested with PostgreSQL 20 or later. To build it anyway, run make ALLOW_UNTESTED=1."
+#endif
+
 extern "C" {
 #include "catalog/dependency.h"
 #include "executor/nodeModifyTable.h"
@@ -31,7 +36,7 @@ extern "C" {
 namespace ql3::pg::compat {
 
 // Whether the suites run on this major (docs/1-start/install.md).
-inline constexpr bool is_tested = PG_VERSION_NUM >= 130000 && PG_VERSION_NUM < 190000;
+inline constexpr bool is_tested = PG_VERSION_NUM >= 130000 && PG_VERSION_NUM < 200000;
 
 // heap_getattr is inline, and since 2026 calls what older minor releases lack: they could not load the library.
 inline Datum column_of(HeapTuple row, int column, TupleDesc descriptor, bool* null) {

@@ -1,7 +1,9 @@
 #include "pg/table/constraints.hpp"
 
 extern "C" {
+#include "nodes/pathnodes.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/planmain.h"
 #include "utils/inval.h"
 }
 
@@ -39,11 +41,13 @@ void invalidate_constraints(Datum, Oid table) {
 // Only expressions of immutable built-in functions are cached. Others can change without an invalidation of the table,
 // or call ql3 again. Returns nullptr for those.
 Expr* plan_cacheable_constraint(const ConstrCheck& constraint) {
-  List* relations = NIL;
-  List* user_objects = NIL;
-  Expr* const planned =
-      expression_planner_with_deps(static_cast<Expr*>(stringToNode(constraint.ccbin)), &relations, &user_objects);
-  if (relations != NIL || user_objects != NIL) return nullptr;
+  Node* const stored = static_cast<Node*>(stringToNode(constraint.ccbin));
+  // Not expression_planner_with_deps(): from PostgreSQL 19 on, it looks columns up in a range table that it lacks.
+  PlannerInfo* const root = makeNode(PlannerInfo);
+  root->glob = makeNode(PlannerGlobal);
+  (void)extract_query_dependencies_walker(stored, root);
+  if (root->glob->relationOids != NIL || root->glob->invalItems != NIL) return nullptr;
+  Expr* const planned = expression_planner(reinterpret_cast<Expr*>(stored));
   return contain_mutable_functions(reinterpret_cast<Node*>(planned)) ? nullptr : planned;
 }
 
