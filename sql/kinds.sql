@@ -96,7 +96,7 @@ INSERT INTO calls (name, open) VALUES
   ('ql3_grant', 'owner only'), ('ql3_revoke', 'owner only'), ('ql3_catalog_form', 'owner only'), ('broken_promises', 'owner only'), ('profile_rights', 'owner only'),
   ('role_called', 'owner only'), ('keep_to_owner', 'owner only'), ('permit_support', 'for the planner'), ('ql3_refuse_change', 'a trigger'),
   ('convert_restored_attempt', 'a trigger'), ('grant_restored_profile', 'a trigger'),
-  ('ql3_keep_own_rows', 'a trigger'), ('ql3_run_as_owner', 'for who may act as the owner anyway');
+  ('recent_claimers', 'returns nothing of another kind'), ('ql3_keep_own_rows', 'a trigger'), ('ql3_run_as_owner', 'for who may act as the owner anyway');
 SELECT 'nobody decided about function ' || proname FROM pg_proc WHERE pronamespace = 'ql3'::regnamespace
 EXCEPT SELECT 'nobody decided about function ' || name FROM calls;
 SELECT name, has_function_privilege('regress_ql3_ours', p.oid, 'EXECUTE') FROM calls JOIN pg_proc AS p ON p.proname = name
@@ -108,6 +108,8 @@ SELECT name, code_as('regress_ql3_ours', 'SELECT ql3.' || name || '(' || q || ')
        code_as('regress_ql3_plain', 'SELECT ql3.' || name || '(' || q || ')') AS plain,
        code_as('regress_ql3_theirs', 'SELECT ql3.' || name || '(' || q || ')') <> '42501' AS theirs
 FROM calls WHERE q IS NOT NULL ORDER BY name;
+SELECT role, code_as(role, format('SELECT count(*) > 0 FROM ql3.recent_claimers(%L, %s)', kind, generation))
+FROM ql3.recovery_sources, unnest('{regress_ql3_ours,regress_ql3_theirs}'::text[]) AS role WHERE kind = 'theirs';
 -- What is not there is refused alike, so that a refusal tells nothing, and a page with one kind of theirs is refused whole.
 SELECT code_as('regress_ql3_ours', q), q FROM (VALUES
   ('SELECT ql3.ql3_observe_one(''theirs'', ''nothing'')'), ('SELECT ql3.ql3_observe_one(''no_kind'', ''nothing'')'),

@@ -1,4 +1,4 @@
--- A target that ends whoever judges it takes at most three owners with it: then it is parked, and the reason is on record.
+-- A job that crashes its supervisors is parked once three of them have held it alone. The rest of its batch is not.
 \a \t \pset null (null)
 SELECT FROM topic('poison');
 \set VERBOSITY sqlstate
@@ -59,3 +59,41 @@ SELECT count(*) FROM parked WHERE kind = 'poison';
 SET ql3.max_vanished_owners = 1;
 SELECT dies('G');
 SELECT id FROM parked WHERE kind = 'poison';
+RESET ql3.max_vanished_owners;
+
+-- This supervisor finishes every batch, except one that has the job named in its argument.
+CREATE PROCEDURE turns(bomb text, VARIADIC owners text[]) LANGUAGE plpgsql AS $$
+DECLARE who text; got text[];
+BEGIN
+  FOREACH who IN ARRAY owners LOOP
+    got := ARRAY(SELECT id FROM ql3.ql3_claim(who, 4, '1 min', NULL, '{poison}'));
+    COMMIT;
+    INSERT INTO batches (size, has_bomb) VALUES (cardinality(got), bomb = ANY (got));
+    DELETE FROM jobs WHERE id = ANY (got) AND bomb <> ALL (got);
+    UPDATE ql3.run_recovery_controls SET expires_at = clock_timestamp(), due_at = clock_timestamp()
+     WHERE kind = 'poison' AND id = ANY (got) AND bomb = ANY (got);
+    COMMIT;
+  END LOOP;
+END $$;
+CREATE TABLE batches (turn serial, size int, has_bomb boolean);
+CREATE PROCEDURE fill(prefix text, count int) LANGUAGE sql AS $$
+  TRUNCATE jobs, batches;
+  INSERT INTO jobs SELECT prefix || n, 'run', 'running', now(), now() FROM generate_series(1, count) AS n $$;
+CREATE VIEW outcome AS SELECT id, state, failure_count FROM jobs LEFT JOIN ql3.run_recovery_controls USING (id) WHERE kind = 'poison' OR kind IS NULL;
+-- The first takeover is a full batch, and then the jobs come one at a time.
+CALL fill('p', 4);
+CALL turns('p1', VARIADIC '{A,B,C,D,E,F,G,H,I}');
+SELECT array_agg(size ORDER BY turn), count(*) FILTER (WHERE has_bomb) FROM batches;
+TABLE outcome;
+-- With a single owner nothing is parked, but the job does not hold up those behind it.
+CALL fill('q', 9);
+CALL turns('q1', VARIADIC array_fill('A'::text, '{16}'));
+SELECT id, state FROM outcome;
+-- The expiry of a batch does not count toward max_failures.
+SELECT FROM ql3_detach_source('poison');
+SELECT FROM ql3_attach_source('poison', 'jobs', max_failures => 1);
+CALL fill('r', 4);
+CALL turns('r3', VARIADIC array_fill('A'::text, '{8}'));
+TABLE outcome;
+DELETE FROM ql3.run_recovery_controls WHERE kind = 'poison' AND id ~ '[0-9]';
+DELETE FROM ql3.judgements WHERE kind = 'poison' AND id ~ '[0-9]';

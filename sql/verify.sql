@@ -25,7 +25,7 @@ CREATE FUNCTION started(item text, n int) RETURNS text LANGUAGE sql AS $$
 CREATE FUNCTION once(n int) RETURNS SETOF text LANGUAGE sql AS $$
   SELECT s.result FROM (SELECT array_agg(id ORDER BY id) AS ids, count(*)::int AS c FROM jobs) AS j
    CROSS JOIN LATERAL ql3.ql3_settle_page('A', tok(n), array_fill('verify'::text, ARRAY[c]), ids, array_fill(n::bigint, ARRAY[c]),
-     array_fill('retry'::text, ARRAY[c]), array_fill(interval '0', ARRAY[c])) AS s $$;
+     array_fill('retry'::text, ARRAY[c]), array_fill(interval '0', ARRAY[c]), array_fill(gen_random_uuid()::text, ARRAY[c])) AS s $$;
 
 -- A target that is pruned, and a dispatch that leaves a tombstone.
 SELECT count(*) FROM ql3_claim('A', 6, '1 min', tok(1), '{verify}');

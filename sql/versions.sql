@@ -9,7 +9,8 @@ SELECT FROM ql3_attach_source('versions', 'items');
 SELECT FROM ql3_attach_source('versions2', 'other');
 RESET client_min_messages;
 INSERT INTO items SELECT i, 'r', 's', '2026-01-01', '2026-01-01' FROM unnest('{a,b}'::text[]) AS i;
--- Each target is claimed and at once claimable again.
+-- Each target is claimed and at once claimable again. These expiries must not get it handed out alone.
+SET ql3.max_vanished_owners = 0;
 CREATE FUNCTION round() RETURNS text LANGUAGE plpgsql AS $$
 DECLARE t uuid := gen_random_uuid(); got text;
 BEGIN

@@ -26,9 +26,10 @@ disposition check_disposition(std::string_view word, std::string_view argument) 
   if (value) return *value;
   message_text<error_text_max> message;
   message << argument << " " << quoted{word} << " is not known";
-  throw error(
-      sqlstate::invalid_parameter, message,
-      (message_text<error_text_max>() << "Use " << all_dispositions().view() << ".").view());
+  throw error(sqlstate::invalid_parameter, message,
+              (message_text<error_text_max>() << "Use " << all_dispositions().view()
+                                              << ", or a verdict: running, unknown or not_running.")
+                  .view());
 }
 
 void check_delay_allowed(disposition value, bool delay_given, std::string_view argument) {

@@ -2,7 +2,7 @@
 #include "pg/dispatch/last_permit.hpp"
 #include "pg/dispatch/lineage.hpp"
 #include "pg/recovery/cursors.hpp"
-#include "pg/recovery/history.hpp"
+#include "pg/recovery/expiries.hpp"
 #include "pg/recovery/old_history.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/server/extension.hpp"

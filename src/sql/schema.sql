@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 29616ed514588f4d
+-- Scripts: 9a43fe639cae3a7f
 
 CREATE SCHEMA ql3;
 
@@ -50,6 +50,15 @@ CREATE TYPE ql3.claimed_target AS (
 );
 
 COMMENT ON TYPE ql3.claimed_target IS 'a row of ql3_claim';
+
+CREATE TYPE ql3.claimer AS (
+	owner text COLLATE pg_catalog."C",
+	started_at timestamp with time zone,
+	seen_at timestamp with time zone,
+	lease interval
+);
+
+COMMENT ON TYPE ql3.claimer IS 'A row of recent_claimers';
 
 CREATE TYPE ql3.dispatch_status AS (
 	attempt uuid,
@@ -501,7 +510,7 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
                      ql3_stop_worker,ql3_stop_progress,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
-                     AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,
+                     AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
                                                             ql3_jobs,ql3_job_groups,ql3_job_details,ql3_find_dispatches,
                                                             ql3_recovery_times}'::name[])
   UNION ALL
@@ -863,7 +872,7 @@ CREATE FUNCTION ql3.ql3_require_fence(kind text, id text, owner text, token uuid
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_require_fence';
 
-COMMENT ON FUNCTION ql3.ql3_require_fence(kind text, id text, owner text, token uuid, version bigint) IS 'Protects a change in the caller''s transaction. Raises an error if the claim is not held or its incident has ended. Otherwise it locks the claim until the transaction ends. Compare the returned run_id and lost_at in your UPDATE.';
+COMMENT ON FUNCTION ql3.ql3_require_fence(kind text, id text, owner text, token uuid, version bigint) IS 'Protects a change in the caller''s transaction. Raises an error if the claim is not held or its incident has ended. Otherwise it locks the claim until the transaction ends. Call it in the FROM clause of your UPDATE, and compare run_id and lost_at there.';
 
 CREATE FUNCTION ql3.ql3_resume(kind text, reason text) RETURNS text
     LANGUAGE c
@@ -891,7 +900,7 @@ CREATE FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, versi
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle';
 
-COMMENT ON FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, version bigint, disposition text, delay interval, note text) IS 'Ends a claim without calling the transition. The disposition is resolved (done, unless the source still lists the job or lists it again), retry (check again after delay) or manual (park the job until an operator releases it). Returns settled or fenced.';
+COMMENT ON FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, version bigint, disposition text, delay interval, note text) IS 'Ends a claim. The disposition is a probe''s verdict: running (check again later), unknown (count a failure, and check again with backoff) or not_running (call the transition). A verdict ends the claim whatever happens, unless the result is fenced. Three more dispositions never call the transition, and return settled or fenced: resolved (done, unless the source still lists the job or lists it again), retry (count a failure, and check again after delay) and manual (park the job until an operator releases it).';
 
 CREATE FUNCTION ql3.ql3_settle_page(owner text, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[] DEFAULT NULL::interval[], notes text[] DEFAULT NULL::text[]) RETURNS SETOF ql3.target_result
     LANGUAGE c COST 1000 ROWS 16
@@ -912,7 +921,7 @@ CREATE FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds t
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle_page';
 
-COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch. Returns settled or fenced for each, in input order. For a retry, next_owners can name a preferred supervisor: an owner, or its part before the first colon. Other supervisors may claim the job 10 s after the retry is due, and only then does the retry count as a failure.';
+COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a retry, next_owners can name a preferred supervisor: an owner, or its part before the first colon. Other supervisors may claim the job 10 s after the retry is due, and only then does the retry count as a failure.';
 
 CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sighting
     LANGUAGE c COST 1000 ROWS 100
@@ -969,6 +978,13 @@ CREATE FUNCTION ql3.ql3_verify() RETURNS SETOF ql3.broken_promise
     AS '$libdir/ql3', 'ql3_verify';
 
 COMMENT ON FUNCTION ql3.ql3_verify() IS 'Lists stored rows that violate an invariant. Reads at most 100,000 rows of each table. Works on a standby.';
+
+CREATE FUNCTION ql3.recent_claimers(kind text, generation bigint) RETURNS SETOF ql3.claimer
+    LANGUAGE c STABLE COST 100 ROWS 4
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_recent_claimers';
+
+COMMENT ON FUNCTION ql3.recent_claimers(kind text, generation bigint) IS 'Internal: the latest callers of ql3_claim for a source, from shared memory.';
 
 CREATE FUNCTION ql3.role_called(role_name text) RETURNS oid
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -2214,17 +2230,37 @@ WITH (fillfactor='50');
 COMMENT ON TABLE ql3.supervisor_presence IS 'The last heartbeat of each supervisor for each kind; kept for a day';
 
 CREATE VIEW ql3.supervisors WITH (security_barrier='true') AS
- SELECT p.kind,
-    p.owner,
-    p.probe,
-    p.started_at,
-    p.seen_at,
-    p.checked_at,
-    ((NOT p.stopped) AND (p.seen_at > (statement_timestamp() - '00:00:20'::interval)) AND (p.seen_at < (statement_timestamp() + '00:00:20'::interval))) AS running
-   FROM ql3.supervisor_presence p
-  WHERE ql3.may_see(p.kind);
+ SELECT u.kind,
+    u.owner,
+    u.probe,
+    u.started_at,
+    u.seen_at,
+    u.checked_at,
+    u.running
+   FROM ( SELECT p.kind,
+            p.owner,
+            p.probe,
+            p.started_at,
+            p.seen_at,
+            p.checked_at,
+            ((NOT p.stopped) AND (p.seen_at > (statement_timestamp() - '00:00:20'::interval)) AND (p.seen_at < (statement_timestamp() + '00:00:20'::interval))) AS running
+           FROM ql3.supervisor_presence p
+        UNION ALL
+         SELECT s.kind,
+            c.owner,
+            'ql3_claim'::text AS probe,
+            c.started_at,
+            c.seen_at,
+            NULL::timestamp with time zone AS checked_at,
+            ((c.seen_at > (statement_timestamp() - GREATEST(c.lease, '00:00:20'::interval))) AND (c.seen_at < (statement_timestamp() + '00:00:20'::interval))) AS running
+           FROM ql3.recovery_sources s,
+            LATERAL ql3.recent_claimers(s.kind, s.generation) c(owner, started_at, seen_at, lease)
+          WHERE (s.attached AND (c.seen_at > (statement_timestamp() - '1 day'::interval)) AND (NOT (EXISTS ( SELECT
+                   FROM ql3.supervisor_presence p
+                  WHERE ((p.kind = s.kind) AND starts_with((p.owner || ':'::text), (c.owner || ':'::text)) AND (p.seen_at > (c.seen_at - '00:00:20'::interval)))))))) u
+  WHERE ql3.may_see(u.kind);
 
-COMMENT ON VIEW ql3.supervisors IS 'The supervisors of the last day, by kind. running is false after a clean stop, or 20 seconds without a heartbeat';
+COMMENT ON VIEW ql3.supervisors IS 'The supervisors of the last day, by kind. running is false after a clean stop, or 20 seconds without a heartbeat. On a primary, it also lists the last four owners that only call ql3_claim. Each counts as running for the length of its lease, and at least 20 seconds';
 
 CREATE UNLOGGED TABLE ql3.sweep_places (
     kind text NOT NULL COLLATE pg_catalog."C",

@@ -90,6 +90,24 @@ BEGIN
   RETURN oracle.go_on(c, false, request, word);
 END $$;
 
+-- ql3_settle with a verdict. The harness's transition does what the note says.
+CREATE FUNCTION oracle.report(target text, who text, t uuid, v bigint, verdict text, delay text, note text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE c oracle.control; request text := format('report %s %s %s %s %s %s %s', target, who, t, v, verdict, delay, note); moved text;
+  waits boolean := delay IS DISTINCT FROM '0';
+BEGIN
+  SELECT * INTO c FROM oracle.control WHERE id = target;
+  IF NOT oracle.holds(c, who, t, v) THEN RETURN CASE WHEN c.ended = request THEN c.answer ELSE 'fenced' END; END IF;
+  moved := oracle.go_on(c, true, request, 'stale');
+  IF moved IS NOT NULL THEN RETURN moved; END IF;
+  IF verdict = 'running' THEN RETURN oracle.put(target, 'retry', waits, true, 0, request, 'settled'); END IF;
+  IF verdict = 'unknown' THEN RETURN oracle.put(target, 'retry', waits, true, c.failures + 1, request, 'settled'); END IF;
+  IF note = 'raise' THEN RETURN oracle.put(target, 'retry', waits, true, c.failures + 1, request, 'failed'); END IF;
+  IF note = 'locked' THEN RETURN oracle.put(target, 'retry', waits, true, c.failures, request, 'later'); END IF;
+  IF note <> 'lost' THEN RETURN oracle.go_on(c, false, request, 'stale'); END IF;
+  UPDATE oracle.job SET listed = false WHERE id = target;
+  RETURN oracle.go_on(c, false, request, 'concluded');
+END $$;
+
 CREATE FUNCTION oracle.give_back(target text, who text, t uuid, v bigint) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE c oracle.control; request text := format('give_back %s %s %s %s', target, who, t, v);
 BEGIN

@@ -83,6 +83,13 @@ std::vector<std::string> preset_kinds(const std::string& prefix, Connection& con
   return kinds;
 }
 
+// After supervisors have crashed, the server hands out their jobs one at a time. Such a short batch
+// does not mean that nothing else is due.
+bool may_have_been_a_suspect(const PassReport& report) {
+  if (report.targets.size() != 1 || !report.has_more || report.failed > 0) return false;
+  return report.targets[0].end == TargetEnd::concluded || report.targets[0].end == TargetEnd::retry;
+}
+
 }  // namespace
 
 Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
@@ -264,7 +271,9 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
   std::optional<int> code;
   for (int pass = 0;;) {
     std::optional<StoreError> error;
+    bool expects_more = false;
     const auto passed = [&](PassReport report) {
+      expects_more = is_for_good() && may_have_been_a_suspect(report);
       report_or_hold(report, ++pass, events);
       error = report.error;
       for (const std::string& kind : kinds_) {
@@ -298,6 +307,10 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
     if (error && error->code() == StoreCode::unknown_kind && follow_attachments(true)) continue;
     if (error) warn_of_store_error(prefix_, *error);
     if (code) return *code;
+    if (expects_more && !shutdown.drain.stop_requested()) {
+      pulse_.beat(boot_clock().now());
+      continue;
+    }
     const Clock::Time next = boot_clock().now() + surveyor_.poll_pause();
     pulse_.beat(next);
     if (!surveyor_.wait(next, shutdown.drain)) {

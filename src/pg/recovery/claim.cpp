@@ -168,6 +168,8 @@ Datum claim_as(const char* function, FunctionCallInfo fcinfo, bool with_names) {
         return;
       }
     }
+    if (!with_names && !sends_heartbeats())
+      for (const source& each : sources) note_claimer(each.kind, each.generation, request.owner, request.lease);
     // A repeat is answered above: what it returns is held, whatever was paused since.
     per_source<source> const open = unpaused(sources, !kinds.has_value());
     for (const source& each : open)

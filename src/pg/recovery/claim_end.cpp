@@ -62,10 +62,10 @@ ending resolved(const situation& now, const unsigned char (&request)[digest_size
 }
 
 ending retried(const situation& now, const settle_request& how, const unsigned char (&request)[digest_size],
-               std::string_view word) {
+               std::string_view word, bool may_count = true) {
   std::int32_t const before = now.row->control.failure_count;
   std::string_view const note = how.note.value_or(std::string_view{});
-  bool const counts = !how.next_owner && note != lock_conflict_note && counts_as_failure(how.as, note);
+  bool const counts = may_count && !how.next_owner && note != lock_conflict_note && counts_as_failure(how.as, note);
   // Once a worker is seen alive, what nobody could see before says nothing against its job.
   std::int32_t const count = counts ? add_failure(before) : says_running(note) ? 0 : before;
   if (counts && now.from != nullptr && exhausted(count, now.from->max_failures))
@@ -92,19 +92,14 @@ ending ended_as(const situation& now, const settle_request& how, const unsigned 
 
 judgement judged(const situation& now, std::string_view disposition_word, std::string_view result,
                  std::int32_t failure_count) {
-  judgement what{};
-  what.kind = now.row->kind;
-  what.id = now.row->id;
-  what.version = now.row->control.version;
-  what.owner = now.row->owner;
-  what.run_id = now.row->run_id;
-  what.status = now.row->status;
-  what.lost_at = now.row->lost_at;
-  what.disposition = disposition_word;
-  what.result = result;
-  what.failure_count = failure_count;
-  what.judged_at = now.clock;
-  return what;
+  return judgement_of(*now.row, disposition_word, result, failure_count, now.clock);
+}
+
+// A job can get the same result for months, so one row counts the repeats.
+void record_result(const situation& now, const ending& end, const judgement& what, judgement_page& history) {
+  bool const is_checked_again = end.next_claim_at && end.due_at;
+  bool const is_first_failure = now.row->control.failure_count == 0 && end.failure_count > 0;
+  if (!is_checked_again || is_first_failure || !repeat_judgement(what)) history.add(what);
 }
 
 }  // namespace
@@ -133,38 +128,45 @@ void listings_of(const bounded<const locked_control*>& claims, const source* fro
                                                               : listing::changed;
 }
 
-void settle_claim(const situation& now, const settle_request& how, const unsigned char (&request)[digest_size],
-                  judgement_page& history) {
+std::string_view settle_claim(const situation& now, const settle_request& how,
+                              const unsigned char (&request)[digest_size], judgement_page& history) {
   constexpr std::string_view word = "settled";
   // retry and manual apply to the incident that was handed out, not to a later one.
   bool const superseded =
       how.as != disposition::resolved && (now.listed == listing::changed || now.listed == listing::gone);
-  ending const end = superseded ? fresh_start(now, request, word) : ended_as(now, how, request, word);
-  end_claim(*now.row, end);
+  ending end = superseded ? fresh_start(now, request, word) : ended_as(now, how, request, word);
   bool const exhausted_now = end.st == state::manual && how.as != disposition::manual;
+  if (how.is_verdict && superseded) end.ended_result = to_text(concluded_as::stale);
+  if (how.is_verdict && exhausted_now) end.ended_result = "parked";
+  end_claim(*now.row, end);
   judgement what = judged(now, to_text(how.as),
                           superseded      ? "superseded"
                           : exhausted_now ? "parked"
                                           : word,
                           end.failure_count);
   what.note = how.note;
-  // A living job is judged again and again: one row counts the repeats.
-  bool const is_alive = end.st == state::retry && end.failure_count <= now.row->control.failure_count;
-  if (!is_alive || !repeat_judgement(what)) history.add(what);
+  record_result(now, end, what, history);
+  return end.ended_result;
 }
 
-void conclude_claim(const situation& now, const conclusion& how, const unsigned char (&request)[digest_size],
-                    judgement_page& history) {
+std::string_view conclude_claim(const situation& now, const conclusion& how,
+                                const unsigned char (&request)[digest_size], judgement_page& history) {
   std::string_view const word = to_text(how.how);
-  bool const failed = how.how == concluded_as::failed;
-  ending const end =
-      failed ? retried(now, {disposition::retry, {}, how.note, {}}, request, word) : resolved(now, request, word);
+  bool const is_applied = how.how == concluded_as::applied;
+  bool const is_retry = !is_applied && how.how != concluded_as::stale;
+  // A migration that locks the table or breaks the view, or an operator's pause, must not get healthy rows parked.
+  bool const may_count = how.how == concluded_as::failed || how.how == concluded_as::no_transition;
+  ending end = is_retry ? retried(now, {disposition::retry, how.delay, how.note, {}}, request, word, may_count)
+                        : resolved(now, request, word);
+  if (how.reports_parking && !is_applied && end.st == state::manual) end.ended_result = "parked";
   end_claim(*now.row, end);
-  judgement what = judged(now, to_text(failed ? disposition::retry : disposition::resolved), word, end.failure_count);
+  judgement what = judged(now, to_text(is_retry ? disposition::retry : disposition::resolved), word, end.failure_count);
   what.verdict = how.verdict;
   what.evidence = how.evidence;
   what.note = how.note;
-  history.add(what);
+  if (is_applied) history.add(what);
+  else record_result(now, end, what, history);
+  return end.ended_result;
 }
 
 void end_stale(const situation& now, const unsigned char (&request)[digest_size], judgement_page& history) {

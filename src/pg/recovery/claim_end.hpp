@@ -31,24 +31,34 @@ struct settle_request {
   std::optional<std::int64_t> delay;
   std::optional<std::string_view> note;
   std::optional<std::string_view> next_owner;  // who is to look next, after a retry
+  bool is_verdict = false;                     // the result then tells a stale or parked job from a settled one
 };
 
 // Writes the end of the claim; its judgement is added to `history`, which the caller writes. `request` is the digest
-// that recognises the repeat.
-void settle_claim(const situation& now, const settle_request& how, const unsigned char (&request)[digest_size],
-                  judgement_page& history);
+// that recognises the repeat. Returns the result for the caller.
+std::string_view settle_claim(const situation& now, const settle_request& how,
+                              const unsigned char (&request)[digest_size], judgement_page& history);
 
 // How a conclusion went.
 enum class concluded_as {
   applied,  // the transition said yes
   stale,    // the incident is over, or the transition said no
   failed,   // the transition raised: tried again later, and counted
+  // The transition did not run. With these, ql3_conclude_page keeps the claim, and ql3_settle ends it as a retry.
+  postponed,  // a row was locked, or the call's time was used up
+  paused,
+  unreadable,
+  no_transition,
 };
 constexpr std::string_view to_text(concluded_as how) noexcept {
   switch (how) {
     case concluded_as::applied: return "concluded";
     case concluded_as::stale: return "stale";
     case concluded_as::failed: return "failed";
+    case concluded_as::postponed: return "later";
+    case concluded_as::paused: return "paused";
+    case concluded_as::unreadable: return "blind";
+    case concluded_as::no_transition: return "no_transition";
   }
   return {};
 }
@@ -57,9 +67,12 @@ struct conclusion {
   std::optional<Datum> evidence;
   concluded_as how;
   std::optional<std::string_view> note;
+  std::optional<std::int64_t> delay = {};  // of a retry
+  bool reports_parking = false;            // the result is "parked" if a failure reached max_failures
 };
-void conclude_claim(const situation& now, const conclusion& how, const unsigned char (&request)[digest_size],
-                    judgement_page& history);
+// Returns the result for the caller.
+std::string_view conclude_claim(const situation& now, const conclusion& how,
+                                const unsigned char (&request)[digest_size], judgement_page& history);
 
 // The incident of a held claim is over, as a renewal or a repeated claim found: the target is free at once.
 void end_stale(const situation& now, const unsigned char (&request)[digest_size], judgement_page& history);
@@ -95,15 +108,20 @@ void each_kind(const bounded<fenced_claim>& founds, Each&& each) {
 }
 
 // What a holder asks for each claim of a page, in one session: `one(position, found, now, history)` answers its word.
-// In `now` the row is absent where the claim doesn't hold.
-template <class One>
-bounded<std::string_view> for_claims(const char* function, const claim_page_names& page, One&& one) {
-  return in_session([&] {
+// In `now` the row is absent where the claim doesn't hold. `first(in, founds)` runs before the source is read. It may
+// end some of the claims, and then updates them in `founds`.
+template <class First, class One>
+bounded<std::string_view> for_claims(const char* function, const claim_page_names& page, First&& first, One&& one) {
+  return in_session([&](session& in) {
     page_sources sources;
     page_listings listings;
     judgement_page history(static_cast<int>(page.names.size()));
     auto const answers = with_claims(
-        function, page, [&](const bounded<fenced_claim>& founds) { listings.read(founds, sources); },
+        function, page,
+        [&](bounded<fenced_claim>& founds) {
+          first(in, founds);
+          listings.read(founds, sources);
+        },
         [&](int at, const fenced_claim& found, int step) {
           situation now{nullptr, nullptr, listing::unknown, found.clock};
           if (found.holds) {
@@ -116,6 +134,11 @@ bounded<std::string_view> for_claims(const char* function, const claim_page_name
     history.write();
     return answers;
   });
+}
+template <class One>
+bounded<std::string_view> for_claims(const char* function, const claim_page_names& page, One&& one) {
+  return for_claims(
+      function, page, [](session&, const bounded<fenced_claim>&) {}, one);
 }
 
 }  // namespace ql3::pg

@@ -66,6 +66,13 @@ facts kept_facts(MemoryContext where, const facts& row) {
   });
 }
 
+void park_job(const locked_control& before, std::int32_t failure_count, std::string_view why) {
+  end_claim(before, {state::manual, {}, {}, failure_count, nullptr, {}, why});
+  judgement what = judgement_of(before, to_text(disposition::manual), "parked", failure_count, clock_now());
+  what.note = why;
+  write_judgement(what);
+}
+
 }  // namespace
 
 claim_page::claim_page(const claim_request& request, const per_source<source>& sources)
@@ -136,6 +143,7 @@ void claim_page::fill() {
   }
   for (int at = 0; at < kinds; ++at)
     if (readers_[at].is_blind()) drop_blind(at);
+  isolate_suspects();
   write_known();
 }
 
@@ -315,6 +323,7 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
   target.now = now;
   target.row = one.row;
   target.fresh = one.fresh;
+  target.waits_since = now.lost_at;
   if (one.fresh) {
     target.rewrite = !now.same_incident(one.now.run_id, one.now.status, one.now.lost_at) ||
                      now.created_at != one.now.created_at || floors_[reader] != from.version_floor;
@@ -335,50 +344,20 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
   if (is_overdue && !changed && !has_new_evidence(before)) {
     count = add_failure(count);
     if (exhausted(count, from.max_failures))
-      return park(reader, before, count, before.detail.value_or("the preferred supervisor did not check the job"));
+      return park_job(before, count, before.detail.value_or("the preferred supervisor did not check the job"));
   }
   if (before.control.st == state::claimed && !changed) {
-    count = add_failure(count);
-    if (exhausted(count, from.max_failures))
-      return park(reader, before, count, "owner vanished: expired claims reached max_failures");
-    if (vanished_too_often(before, count, clock_now()))
-      return park(reader, before, count,
-                  "owner vanished: the claims of several owners in a row expired, so the job may be crashing them");
+    expiry_result const expiry = record_expiry(before, from.max_failures);
+    count = expiry.failure_count;
+    if (expiry.reason_to_park) return park_job(before, count, *expiry.reason_to_park);
+    target.suspected = expiry.suspected;
   }
+  target.waits_since = before.due_at.value_or(now.lost_at);
   std::optional<std::int64_t> const next = next_version(before.control.version, floors_[reader], timeline_);
-  if (!next) return park(reader, before, count, no_version_left);
+  if (!next) return park_job(before, count, no_version_left);
   target.version = *next;
   target.failure_count = count;
   taken_.push_back(target);
-}
-
-void claim_page::park(int reader, const locked_control& before, std::int32_t failure_count, std::string_view why) {
-  const source& from = readers_[reader].from();
-  end_claim(before, {state::manual, {}, {}, failure_count, nullptr, {}, why});
-  write_judgement({from.kind,
-                   before.id,
-                   before.control.version,
-                   before.owner,
-                   before.run_id,
-                   before.status,
-                   before.lost_at,
-                   to_text(disposition::manual),
-                   {},
-                   why,
-                   {},
-                   "parked",
-                   failure_count,
-                   clock_now()});
-}
-
-// A source that went blind on the way hands out nothing: what it gave before is put back as it was.
-void claim_page::drop_blind(int reader) {
-  bounded<taken_target> others;
-  for (const taken_target& each : taken_) {
-    if (each.reader != reader) others.push_back(each);
-    else if (each.fresh) delete_control(inserted_row(reader_of(each).from().kind, each.now.id));
-  }
-  taken_ = others;
 }
 
 void claim_page::write_known() {

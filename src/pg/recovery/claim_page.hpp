@@ -8,6 +8,7 @@
 #include "pg/recovery/controls.hpp"
 #include "pg/recovery/cursors.hpp"
 #include "pg/recovery/due_scan.hpp"
+#include "pg/recovery/expiries.hpp"
 
 namespace ql3::pg {
 
@@ -19,6 +20,8 @@ struct taken_target {
   bool rewrite;   // fresh, but inserted with facts or times that are no longer right
   std::int64_t version;
   std::int32_t failure_count;
+  suspicion suspected;
+  instant waits_since;
 };
 
 struct named_jobs;
@@ -75,9 +78,13 @@ class claim_page {
   int verify(int reader, candidates& locked);
   void admit(int reader, const candidate& one, const facts& now);
   std::optional<std::int64_t> first_version(int reader);
-  void park(int reader, const locked_control& before, std::int32_t failure_count, std::string_view why);
-  void drop_blind(int reader);
   void write_known();
+
+  // In put_back.cpp.
+  template <class Condition>
+  void put_back_if(Condition condition);
+  void drop_blind(int reader);
+  void isolate_suspects();
 
   claim_request request_;
   per_source<source_reader> readers_;

@@ -9,6 +9,23 @@ extern "C" {
 
 namespace ql3::pg {
 
+namespace {
+
+// The jsonb object {"key": "value"}.
+Datum object_with(const char* key, std::string_view value) {
+  std::string_view const terminated = keep_text(value);
+  return call([&] {
+    StringInfoData document;
+    initStringInfo(&document);
+    appendStringInfo(&document, "{\"%s\": ", key);
+    escape_json(&document, terminated.data());
+    appendStringInfoChar(&document, '}');
+    return DirectFunctionCall1(jsonb_in, CStringGetDatum(document.data));
+  });
+}
+
+}  // namespace
+
 evidence_given read_evidence(Datum document) {
   evidence_given evidence{};
   char* const text = call([&] {
@@ -19,19 +36,12 @@ evidence_given read_evidence(Datum document) {
   check_evidence_size(evidence.text->size());
   evidence.whole = document;
   evidence.kept = document;
-  if (evidence.text->size() > evidence_kept) {
-    std::string_view const cut = keep_text(kept_note(*evidence.text, evidence_kept));
-    evidence.kept = call([&] {
-      StringInfoData document_text;
-      initStringInfo(&document_text);
-      appendStringInfoString(&document_text, "{\"cut\": ");
-      escape_json(&document_text, cut.data());
-      appendStringInfoChar(&document_text, '}');
-      return DirectFunctionCall1(jsonb_in, CStringGetDatum(document_text.data));
-    });
-  }
+  if (evidence.text->size() > evidence_kept)
+    evidence.kept = object_with("cut", kept_note(*evidence.text, evidence_kept));
   return evidence;
 }
+
+evidence_given evidence_from_note(std::string_view note) { return read_evidence(object_with("summary", note)); }
 
 request_bytes conclusion_of(const claim_name& name, std::string_view verdict, const evidence_given& evidence) {
   request_bytes bytes = request_of("conclude", name);

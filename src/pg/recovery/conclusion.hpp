@@ -13,6 +13,8 @@ struct evidence_given {
 };
 // 22023 when it is too long.
 evidence_given read_evidence(Datum document);
+// The evidence of a verdict that ql3_settle took. The screens show its key "summary".
+evidence_given evidence_from_note(std::string_view note);
 
 // Starts the digest by which the repeat of a conclusion is recognised.
 request_bytes conclusion_of(const claim_name& name, std::string_view verdict, const evidence_given& evidence);

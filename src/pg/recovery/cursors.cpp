@@ -13,7 +13,7 @@ constexpr std::int64_t due_late_min = 50'000;
 constexpr std::int64_t due_step_min = 10'000;
 
 // Another size of anything below is another layout. Raise the number, and the size in the assertion.
-constexpr int area_layout = 2;
+constexpr int area_layout = 3;
 
 constexpr int slot_count = sources_max + 2;  // the built-in kind, and the pages of claims
 
@@ -26,6 +26,7 @@ struct slot {
   place places[2];
   Oid due_table;
   instant due_from;  // counts for due_table only
+  recent_claimers claimers;
 };
 
 // Few are ever open: one per claim that was rolled back and not yet walked. With no room left the widest answer is to
@@ -46,13 +47,14 @@ struct area {
   std::uint64_t late;        // writes of rows due before their writing, all kinds
   pg_atomic_uint64 highest;  // no mark was ever above it; read without the lock
   history_place history;
+  instant history_rewound_at;
   pg_atomic_uint64 oldest_history;  // the same time, read without the lock
   slot slots[slot_count];
   gap gaps[gap_count];
 };
 static_assert(std::is_standard_layout_v<area> && std::is_trivially_default_constructible_v<area> &&
               std::is_trivially_copyable_v<slot>);
-static_assert(sizeof(void*) != 8 || sizeof(area) == 184'288);
+static_assert(sizeof(void*) != 8 || sizeof(area) == 349'416);
 
 void set_up_area(void* made, int tranche) {
   auto* const fresh = static_cast<area*>(made);
@@ -249,12 +251,32 @@ std::optional<std::int64_t> history_older_than(instant cutoff) {
   return mapped->history.number;
 }
 
-void note_oldest_history(const history_place& at) {
+void note_oldest_history(history_place at, instant cutoff, std::int64_t rewind_period) {
   guard locked;
   // Another session may have come further meanwhile.
   if (at.number < mapped->history.number) return;
+  instant const next_rewind = later(mapped->history_rewound_at, rewind_period);
+  bool const has_caught_up = at.oldest != instant_min;
+  if (has_caught_up && cutoff >= next_rewind) {
+    mapped->history_rewound_at = cutoff;
+    at = {0, instant_min};
+  }
+  at.oldest = std::min(at.oldest, next_rewind);
   mapped->history = at;
   pg_atomic_write_u64(&mapped->oldest_history, static_cast<std::uint64_t>(std::max<instant>(at.oldest, 0)));
+}
+
+void note_claimer(std::string_view kind, std::int64_t generation, std::string_view owner, std::int64_t lease) {
+  instant const clock = GetCurrentTimestamp();
+  guard locked;
+  slot_of(kind, generation).claimers.note(owner, clock, lease);
+}
+
+recent_claimers read_claimers(std::string_view kind, std::int64_t generation) {
+  guard locked;
+  for (const slot& each : mapped->slots)
+    if (each.generation == generation && kind == each.kind) return each.claimers;
+  return {};
 }
 
 bool needs_seed(std::string_view kind, std::int64_t generation) {
@@ -320,6 +342,8 @@ void remember_discovered(std::string_view kind, std::int64_t generation, const p
   fresh = range{here, generation, {}, from, to};
   std::memcpy(fresh.kind, kind.data(), kind.size());
 }
+
+void reopen_discovered() noexcept { give_back(GetCurrentSubTransactionId()); }
 
 void watch_rollbacks() {
   RegisterXactCallback(on_transaction_event, nullptr);

@@ -3,6 +3,7 @@
 // claim can move them without writing, and an open transaction elsewhere cannot hold them back.
 #pragma once
 
+#include "pg/recovery/claimers.hpp"
 #include "pg/server/boundary.hpp"
 #include "pg/source/place.hpp"
 
@@ -61,12 +62,18 @@ struct history_place {
 };
 // Its number, if it may be older than `cutoff`. Mostly it is not, and nothing else is asked.
 std::optional<std::int64_t> history_older_than(instant cutoff);
-void note_oldest_history(const history_place& at);
+// Once the removal has caught up, it starts from the first row again, at most once per `rewind_period`.
+void note_oldest_history(history_place at, instant cutoff, std::int64_t rewind_period);
+
+void note_claimer(std::string_view kind, std::int64_t generation, std::string_view owner, std::int64_t lease);
+recent_claimers read_claimers(std::string_view kind, std::int64_t generation);
 
 // True for the first caller after a restart or attach: it seeds the discovery place from what claims remembered.
 bool needs_seed(std::string_view kind, std::int64_t generation);
 
 void remember_discovered(std::string_view kind, std::int64_t generation, const place& from, const place& to) noexcept;
+// Lets later claims discover again what this subtransaction has, as its rollback would.
+void reopen_discovered() noexcept;
 
 // Called once from _PG_init.
 void watch_rollbacks();

@@ -58,8 +58,8 @@ std::optional<std::string_view> repeated(const fenced_claim& found, const unsign
   if (!found.row || found.row->ended_digest == nullptr || !found.row->ended_result) return std::nullopt;
   if (!same_digest(found.row->ended_digest, request)) return std::nullopt;
   // The words themselves, not the row's copy of them: the answer outlives the row's memory.
-  for (std::string_view word : {std::string_view("settled"), std::string_view("concluded"), std::string_view("stale"),
-                                std::string_view("released"), std::string_view("failed")})
+  for (std::string_view word :
+       {"settled", "concluded", "stale", "released", "failed", "parked", "later", "paused", "blind", "no_transition"})
     if (*found.row->ended_result == word) return word;
   throw error(sqlstate::internal_error, "unknown result in ql3.run_recovery_controls");
 }

@@ -41,6 +41,12 @@ struct claim_page_names {
   bounded<claim_name> names;
   // Positions in key order: the order in which rows are locked, so that two pages never deadlock.
   bounded<int> by_key;
+
+  // Whether the job at this step of the key order is also that of the step before.
+  bool is_named_again(std::size_t step) const {
+    return step > 0 && names[by_key[step]].kind == names[by_key[step - 1]].kind &&
+           names[by_key[step]].id == names[by_key[step - 1]].id;
+  }
 };
 void read_claim_page(const arguments& given, claim_page_names& to);
 claim_name read_claim(const arguments& given, token& with);
@@ -56,15 +62,14 @@ bounded<fenced_claim> lock_claims(const char* function, const claim_page_names& 
 template <class Before, class Each>
 bounded<std::string_view> with_claims(const char* function, const claim_page_names& page, Before&& before,
                                       Each&& each) {
-  bounded<fenced_claim> const founds = lock_claims(function, page);
+  bounded<fenced_claim> founds = lock_claims(function, page);
   before(founds);
   bounded<std::string_view> answers(page.names.size());
   for (std::size_t step = 0; step < page.by_key.size(); ++step) {
     check_for_interrupts();
     int const at = page.by_key[step];
     const claim_name& name = page.names[at];
-    bool const again = step > 0 && name.kind == page.names[page.by_key[step - 1]].kind &&
-                       name.id == page.names[page.by_key[step - 1]].id;
+    bool const again = page.is_named_again(step);
     answers[at] = again ? each(at, lock_claim(function, name), -1) : each(at, founds[step], static_cast<int>(step));
   }
   return answers;

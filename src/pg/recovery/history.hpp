@@ -22,6 +22,9 @@ struct judgement {
   std::int32_t failure_count;
   instant judged_at;
 };
+// The row for the end of this claim, without verdict, note or evidence.
+judgement judgement_of(const locked_control& claim, std::string_view disposition, std::string_view result,
+                       std::int32_t failure_count, instant clock);
 void write_judgement(const judgement& what);
 // Counts it on the last judgement of this target, when that said the same of the same incident. False: it did not.
 bool repeat_judgement(const judgement& what);
@@ -38,12 +41,5 @@ class judgement_page {
   int most_;
   int count_ = 0;
 };
-
-// Puts the claim that ran out on record in ql3.judgements, as `expired`. True when the claims of this incident that ran
-// out in a row, this one included, had as many distinct owners as ql3.max_vanished_owners: the target is to be parked.
-// REQUIRES: the row is locked, claimed, and its claim is over.
-bool vanished_too_often(const locked_control& of, std::int32_t failure_count, instant clock);
-
-void define_vanished_settings();
 
 }  // namespace ql3::pg

@@ -19,6 +19,10 @@ int keep_minutes = thirty_days;
 // A page's worth of removals for each page that is written, and as much again to catch up.
 constexpr int removed_max = 2 * page_size_max;
 
+// Passing over a row is much cheaper than removing one.
+constexpr int passed_per_removed = 8;
+constexpr int rounds_per_retention = 10;
+
 struct old_rows {
   HeapTuple rows[removed_max];
   int count;
@@ -27,7 +31,7 @@ struct old_rows {
 
 // REQUIRES: inside a leaf. In the order of their numbers, which is that of time. Rows that speak for a target which is
 // looked at again and again are young at any place, as are those of a clock that was ahead: both are passed over, and
-// left to ql3_prune.
+// met again in the next round.
 void find_old(own_table& history, std::int64_t from, instant cutoff, instant clock, int most, old_rows& found) {
   Relation const index = open_index_of_ours("judgements_pkey", RowExclusiveLock);
   TupleTableSlot* const slot = table_slot_create(history.relation(), nullptr);
@@ -37,8 +41,12 @@ void find_old(own_table& history, std::int64_t from, instant cutoff, instant clo
   IndexScanDesc const scan = compat::index_begin(history.relation(), index, now, 1);
   index_rescan(scan, &key, 1, nullptr, 0);
   found.next = {from, clock};
-  for (int looked = 0; looked < most && index_getnext_slot(scan, ForwardScanDirection, slot); ++looked) {
+  for (int looked = 0; found.count < most && looked < passed_per_removed * most; ++looked) {
     CHECK_FOR_INTERRUPTS();
+    if (!index_getnext_slot(scan, ForwardScanDirection, slot)) {
+      found.next.oldest = clock;
+      break;
+    }
     slot_columns<judgement_layout> const columns(slot);
     instant const judged_at = columns.time(judgement_judged_at);
     bool const is_plain = columns.number32(judgement_times) == 1 && judged_at <= clock;
@@ -70,7 +78,7 @@ void remove_old_history(int written) {
   auto* const found = call([] { return static_cast<old_rows*>(palloc0(sizeof(old_rows))); });
   call([&] { find_old(history, *from, cutoff, clock, std::min(2 * written, removed_max), *found); });
   for (int at = 0; at < found->count; ++at) history.remove(found->rows[at]);
-  note_oldest_history(found->next);
+  note_oldest_history(found->next, cutoff, keep_minutes * one_minute / rounds_per_retention);
 }
 
 void define_history_settings() {

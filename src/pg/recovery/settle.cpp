@@ -1,6 +1,11 @@
 // ql3_settle and ql3_settle_page.
-#include "pg/recovery/claim_end.hpp"
-#include "pg/recovery/fenced_claim.hpp"
+#include <algorithm>
+
+#include "core/verdict.hpp"
+#include "pg/dispatch/judge.hpp"
+#include "pg/recovery/page_conclusions.hpp"
+#include "pg/server/long_text.hpp"
+#include "pg/server/own_statement.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
 
@@ -8,37 +13,109 @@ namespace ql3::pg {
 
 namespace {
 
-settle_request read_request(disposition as, std::optional<interval_parts> delay, std::optional<std::string_view> note,
-                            std::optional<std::string_view> next_owner = {}) {
-  settle_request how{};
-  how.as = as;
-  check_delay_allowed(as, delay.has_value());
+// What the caller asked for one claim. Every verdict is a retry, unless the transition runs.
+struct settlement {
+  settle_request how;
+  std::optional<probe_verdict> verdict;
+
+  bool runs_transition() const noexcept { return verdict == probe_verdict::not_running; }
+};
+
+settlement read_request(const claim_name& name, std::string_view word, const char* argument,
+                        std::optional<interval_parts> delay, std::optional<std::string_view> note,
+                        std::optional<std::string_view> next_owner = {}) {
+  settlement asked{{}, parse_probe_verdict(word)};
+  // A loop that claims all kinds also gets overdue dispatches. That a caller is gone does not tell whether it acted.
+  if (asked.runs_transition() && name.kind == dispatch_kind) {
+    asked.verdict = probe_verdict::unknown;
+    note = "not_running is not a valid verdict for a dispatch";
+  }
+  settle_request& how = asked.how;
+  how.is_verdict = asked.verdict.has_value();
+  how.as = asked.verdict ? disposition::retry : check_disposition(word, argument);
+  check_delay_allowed(how.as, delay.has_value());
   if (delay) how.delay = check_retry_delay(*delay);
   if (note) how.note = kept_note(*note);
+  // The failure count and the screens take a retry's verdict from the start of its note.
+  if (asked.verdict && !asked.runs_transition()) {
+    std::string_view const verdict = to_text(*asked.verdict);
+    how.note = how.note ? kept_note((long_text() << verdict << ": " << *how.note).view()) : verdict;
+  }
   if (next_owner) {
-    check_delay_allowed(as, true, "next_owners");
+    if (asked.verdict)
+      throw error(sqlstate::invalid_parameter, "next_owners cannot be used with a verdict",
+                  "Omit it, or use the disposition retry.");
+    check_delay_allowed(how.as, true, "next_owners");
     check_owner(*next_owner, "next_owners");
     how.next_owner = next_owner;
   }
-  return how;
+  return asked;
+}
+
+void digest_settlement(const claim_name& name, const settlement& asked, unsigned char (&digest)[digest_size]) {
+  request_of("settle", name)
+      .add(asked.verdict ? to_text(*asked.verdict) : to_text(asked.how.as))
+      .add(asked.how.delay)
+      .add(asked.how.note)
+      .add(asked.how.next_owner)
+      .digest(digest);
+}
+
+// Ends the claims whose verdict is not_running. Afterwards they no longer hold, and their rows have their results.
+void run_transitions(session& in, page_request asked, const bounded<settlement>& requests,
+                     bounded<fenced_claim>& founds) {
+  const claim_page_names& page = asked.page;
+  asked.jobs.resize(requests.size());
+  bounded<fenced_claim> dead = founds;
+  for (std::size_t step = 0; step < founds.size(); ++step) {
+    int const at = page.by_key[step];
+    const settlement& one = requests[at];
+    dead[step].holds = founds[step].holds && one.runs_transition() && !page.is_named_again(step);
+    if (!dead[step].holds) continue;
+    asked.jobs[at] = {to_text(probe_verdict::not_running),
+                      evidence_from_note(one.how.note.value_or("the probe found that the worker is not running")),
+                      one.how.delay,
+                      {}};
+    digest_settlement(page.names[at], one, asked.jobs[at].digest);
+  }
+  (void)conclude_all(in, asked, dead);
+  for (std::size_t step = 0; step < founds.size(); ++step) {
+    if (!dead[step].holds) continue;
+    const claim_name& name = page.names[page.by_key[step]];
+    founds[step].holds = false;
+    founds[step].row = read_control(name.kind, name.id);
+  }
 }
 
 bounded<std::string_view> settle_all(const char* function, const claim_page_names& page,
-                                     const bounded<settle_request>& requests) {
-  auto const settle_one = [&](int at, const fenced_claim& found, const situation& now, judgement_page& history) {
-    const settle_request& how = requests[at];
-    unsigned char request[digest_size];
-    request_of("settle", page.names[at])
-        .add(to_text(how.as))
-        .add(how.delay)
-        .add(how.note)
-        .add(how.next_owner)
-        .digest(request);
-    if (!found.holds) return repeated(found, request).value_or("fenced");
-    settle_claim(now, how, request, history);
-    return std::string_view("settled");
+                                     const bounded<settlement>& requests) {
+  bool const has_transitions =
+      std::any_of(requests.begin(), requests.end(), [](const settlement& each) { return each.runs_transition(); });
+  bool const comes_first = has_transitions && is_first_of_its_transaction();
+  auto const conclude_dead = [&](session& in, bounded<fenced_claim>& founds) {
+    if (has_transitions)
+      run_transitions(in, {page, unconcluded_claims::end_as_retries, comes_first, {}}, requests, founds);
   };
-  return for_claims(function, page, settle_one);
+  auto const settle_one = [&](int at, const fenced_claim& found, const situation& now, judgement_page& history) {
+    const settlement& asked = requests[at];
+    unsigned char request[digest_size];
+    digest_settlement(page.names[at], asked, request);
+    if (!found.holds) return repeated(found, request).value_or("fenced");
+    settle_request how = asked.how;
+    // Only a job that the batch names twice, first with a wrong version, is left over by run_transitions().
+    if (asked.runs_transition())
+      return conclude_claim(now,
+                            {to_text(probe_verdict::not_running),
+                             {},
+                             concluded_as::postponed,
+                             "not concluded: the call named the job twice",
+                             how.delay},
+                            request, history);
+    if (asked.verdict == probe_verdict::running && !how.delay)
+      how.delay = default_recheck_delay(now.row->lost_at, now.clock);
+    return settle_claim(now, how, request, history);
+  };
+  return for_claims(function, page, conclude_dead, settle_one);
 }
 
 Datum settle(FunctionCallInfo fcinfo) {
@@ -46,10 +123,11 @@ Datum settle(FunctionCallInfo fcinfo) {
   arguments const given(fcinfo);
   claim_page_names page{};
   read_one_claim(given, page);
-  disposition const as = check_disposition(given.text(5, "disposition"));
+  std::string_view const word = given.text(5, "disposition");
   std::optional<interval_parts> delay;
   if (!given.is_null(6)) delay = given.length(6, "delay");
-  return text_datum(settle_all("ql3_settle", page, {read_request(as, delay, given.maybe_text(7))})[0]);
+  settlement const asked = read_request(page.names[0], word, "disposition", delay, given.maybe_text(7));
+  return text_datum(settle_all("ql3_settle", page, {asked})[0]);
 }
 
 Datum settle_page(FunctionCallInfo fcinfo) {
@@ -75,10 +153,9 @@ Datum settle_page(FunctionCallInfo fcinfo) {
     next_owners = given.maybe_texts(8, "next_owners");
     check_same_length(static_cast<std::int64_t>(next_owners.size()), "next_owners", size, "kinds");
   }
-  bounded<settle_request> requests;
+  bounded<settlement> requests;
   for (std::size_t at = 0; at < page.names.size(); ++at)
-    requests.push_back(
-        read_request(check_disposition(words[at], "dispositions"), delays[at], notes[at], next_owners[at]));
+    requests.push_back(read_request(page.names[at], words[at], "dispositions", delays[at], notes[at], next_owners[at]));
   result_set result(fcinfo);
   add_target_results(result, page, settle_all("ql3_settle_page", page, requests));
   return Datum(0);

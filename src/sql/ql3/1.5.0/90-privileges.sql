@@ -19,7 +19,7 @@ CREATE OR REPLACE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege te
                      ql3_stop_worker,ql3_stop_progress,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
-                     AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,
+                     AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
                                                             ql3_jobs,ql3_job_groups,ql3_job_details,ql3_find_dispatches,
                                                             ql3_recovery_times}'::name[])
   UNION ALL

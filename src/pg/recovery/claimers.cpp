@@ -1,0 +1,48 @@
+#include "pg/recovery/claimers.hpp"
+
+#include <algorithm>
+
+#include "pg/recovery/cursors.hpp"
+#include "pg/server/result_set.hpp"
+#include "pg/session/granted_kinds.hpp"
+
+namespace ql3::pg {
+
+void recent_claimers::note(std::string_view owner, instant clock, std::int64_t lease) noexcept {
+  claimer* entry =
+      std::find_if(std::begin(entries), std::end(entries), [&](const claimer& each) { return owner == each.owner; });
+  if (entry == std::end(entries)) {
+    entry = std::min_element(std::begin(entries), std::end(entries),
+                             [](const claimer& a, const claimer& b) { return a.seen_at < b.seen_at; });
+    *entry = {};
+    std::copy(owner.begin(), owner.end(), entry->owner);
+    entry->started_at = clock;
+  }
+  entry->seen_at = clock;
+  entry->lease = lease;
+}
+
+bool sends_heartbeats() noexcept {
+  return application_name != nullptr && std::string_view(application_name) == "ql3 supervise";
+}
+
+namespace {
+
+Datum list_claimers(FunctionCallInfo fcinfo) {
+  arguments const given(fcinfo);
+  std::string_view const kind = given.kind(0);
+  std::int64_t const generation = given.number(1, "generation");
+  result_set result(fcinfo);
+  if (!granted_kinds(any_profile).has(kind)) return Datum(0);
+  recent_claimers const recent = read_claimers(kind, generation);
+  for (const claimer& each : recent.entries)
+    if (each.owner[0] != '\0')
+      result_row().text(each.owner).time(each.started_at).time(each.seen_at).length(each.lease).into(result);
+  return Datum(0);
+}
+
+}  // namespace
+
+}  // namespace ql3::pg
+
+QL3_FUNCTION(ql3_recent_claimers, ql3::pg::list_claimers)
