@@ -17,8 +17,15 @@ parallel = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(JOBS))
 again = $(MAKE) --no-print-directory
 extension = $(again) -f extension.mk PG_CONFIG='$(PG_CONFIG)' SAN='$(SAN)'
 
-all: ## build extension and client (default)
-	+@$(again) $(parallel) extension client
+# A database server often has only what the extension needs. Then these goals leave out the client, and say so.
+ifneq ($(filter all install uninstall,$(or $(MAKECMDGOALS),all)),)
+optional_client := $(if $(filter deps%,$(MAKECMDGOALS)),client,$(shell tools/can-build-client >/dev/null && echo client))
+endif
+report_omission = $(if $(optional_client),,@tools/can-build-client || true)
+
+all: ## build the extension, and the client if its dependencies are installed (default)
+	+@$(again) $(parallel) extension $(optional_client)
+	$(report_omission)
 
 have-server:
 	@test -e "$$('$(PG_CONFIG)' --includedir-server 2>/dev/null)/postgres.h" || { \
@@ -40,7 +47,8 @@ sanitized: deps-lint pgroot ## build with ASan and UBSan, and the client also wi
 	+@$(checkers) KIND=address sanitized
 	+@$(checkers) KIND=thread sanitized
 
-install: install-extension install-client ## install the extension and the client (honours DESTDIR and PREFIX)
+install: install-extension $(optional_client:%=install-%) ## install what `make` builds (honours DESTDIR and PREFIX)
+	$(report_omission)
 
 install-extension: extension
 	+@$(extension) install DESTDIR='$(DESTDIR)'
@@ -48,7 +56,7 @@ install-extension: extension
 install-client: client
 	@DESTDIR='$(DESTDIR)' cmake --install build --prefix '$(PREFIX)'
 
-uninstall: uninstall-extension uninstall-client ## remove the installed files (honours DESTDIR and PREFIX)
+uninstall: uninstall-extension $(optional_client:%=uninstall-%) ## remove the installed files (honours DESTDIR and PREFIX)
 
 uninstall-extension: have-server
 	+@$(extension) uninstall DESTDIR='$(DESTDIR)'
@@ -165,12 +173,16 @@ check-deploy: deps-world pgroot tools ## the setups of docs/2-deploy/platforms.m
 	@test/run deploy
 
 MAJORS ?=
-check-matrix: tools ## the extension and the presets on PostgreSQL 13 to 18, and pg_upgrade; needs micromamba (MAJORS="14 16")
+# conda-forge has no PostgreSQL 19 yet, so that server runs in a Debian root.
+conda_majors = $(filter-out 19,$(or $(MAJORS),13 14 15 16 17 18))
+debian_majors = $(filter 19,$(or $(MAJORS),19))
+check-matrix: tools ## the extension and the presets on PostgreSQL 13 to 19, and pg_upgrade; needs micromamba, and root for 19 (MAJORS="14 16")
 	+@$(again) client
-	@test/matrix/majors $(MAJORS)
+	$(if $(conda_majors),@test/matrix/majors $(conda_majors))
+	$(if $(debian_majors),@tools/install-deps test/matrix/deps.txt && SUITES='contract regress isolation rights' test/matrix/run $(debian_majors))
 
 # Needs root, mmdebstrap, unshare and a mirror of Debian; a gigabyte a root. KEEP=1 keeps the roots for the next run.
-check-debian: ## extension and unit tests with the servers and compilers of four Debian releases (MAJORS="13 17")
+check-debian: ## extension and unit tests with the servers and compilers of five Debian releases, with PostgreSQL 19 (MAJORS="13 19")
 	@test/matrix/run $(MAJORS)
 
 # The tests create roles and need particular settings, so they get a temporary cluster instead of the running one.
@@ -194,7 +206,7 @@ check-portable: deps-world ## the files of `make packages`: install them, recove
 version = $(shell sed -nE "s/^default_version *= *'(.*)'/\1/p" ql3.control)
 dist: ## archive HEAD for PGXN: build/ql3-VERSION.zip
 	@mkdir -p build
-	@TZ=UTC git archive --format=zip -9 --prefix='ql3-$(version)/' -o 'build/ql3-$(version).zip' HEAD
+	@tools/make-dist 'ql3-$(version)' 'build/ql3-$(version).zip'
 	@echo 'build/ql3-$(version).zip'
 
 packages: deps-packages ## build/packages: the static CLI, a tarball, wheels and npm packages (ARCH=aarch64 for arm64)
