@@ -11,7 +11,7 @@ SELECT id, id AS run_id, status, created_at, locked_until AS lost_at, locked_by,
 -- 3. What the old reaper did blindly is done only when a probe has said that the worker is gone.
 CREATE FUNCTION public.job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
 $$ UPDATE public.jobs AS j SET status = 'lost', locked_by = NULL WHERE j.id = judged_id::bigint
-      AND j.status IN ('running', 'dead') AND j.locked_until = judged_lost_at RETURNING true $$;
+      AND j.status IN ('running', 'dead') AND j.locked_until = judged_lost_at AND verdict = 'not_running' RETURNING true $$;
 SELECT ql3.ql3_attach_source('job', 'public.lost_jobs', 'public.job_lost(text,text,timestamptz,text,jsonb)', max_failures => 5);
 
 -- 4. What was given up stays given up until somebody releases it; what was tried goes on counting from there.
