@@ -30,7 +30,7 @@ FROM jobs WHERE status = 'running' AND lease_expires_at <= statement_timestamp()
 
 CREATE FUNCTION job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
 $$ UPDATE public.jobs SET status = 'lost' WHERE id = judged_id AND attempt = judged_run::int
-   AND lease_expires_at = judged_lost_at AND status = 'running' RETURNING true $$;
+   AND lease_expires_at = judged_lost_at AND status = 'running' AND verdict = 'not_running' RETURNING true $$;
 
 SELECT :'transition' = 'yes' AS with_transition \gset
 \if :with_transition

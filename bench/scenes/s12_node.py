@@ -43,7 +43,7 @@ CREATE VIEW lost_job AS SELECT id, attempt::text AS run_id, status, lease_expire
   FROM job WHERE status = 'running' AND lease_expires_at <= statement_timestamp();
 CREATE FUNCTION job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean
   LANGUAGE sql AS $$ UPDATE public.job SET status = 'queued' WHERE id = judged_id AND attempt = judged_run::int
-  AND lease_expires_at = judged_lost_at AND status = 'running' RETURNING true $$;
+  AND lease_expires_at = judged_lost_at AND status = 'running' AND verdict NOT IN ('running', 'unknown') RETURNING true $$;
 """
 ATTACH = "SELECT ql3.ql3_attach_source('job', 'lost_job', 'job_lost(text,text,timestamptz,text,jsonb)')"
 

@@ -1,14 +1,18 @@
-// A supervisor with libql3: judges the lost targets of kind "job" until none can be claimed. The
-// library makes the tokens, renews while a probe looks, asks again for lost replies, and drops what
-// is fenced.
+// A supervisor with libql3: checks the jobs of kind "job" until none can be claimed. Each pass of
+// the library claims, probes, settles and observes. It also renews the claims during a probe, and
+// takes an exception of the probe for the verdict unknown.
 //
 //   supervisor CONNINFO OWNER
 //   g++ -std=c++20 supervisor.cpp -o supervisor $(pkg-config --cflags --libs ql3)
+#include <cerrno>
+#include <csignal>
 #include <exception>
-#include <filesystem>
 #include <iostream>
 #include <memory>
+#include <stdexcept>
 #include <string>
+
+#include <sys/utsname.h>
 
 #include <nlohmann/json.hpp>
 #include <ql3/candidates.hpp>
@@ -16,7 +20,7 @@
 #include <ql3/probe.hpp>
 #include <ql3/supervisor.hpp>
 
-// Only the form; a real one compares start times too, since a pid is given again
+// Replace this probe with your own. It is right only for workers in this PID namespace
 // (docs/5-extend/probes.md).
 class PidProbe final : public ql3::Probe {
  public:
@@ -24,12 +28,15 @@ class PidProbe final : public ql3::Probe {
 
   ql3::ProbeAnswer judge(const ql3::Target& target, const ql3::ProbeCall&) override {
     const auto source = nlohmann::json::parse(target.source.value_or("{}"));
-    if (!source.contains("pid") || source["pid"].is_null())
-      return {ql3::Verdict::unknown, ql3::Why::identity_unverifiable, "no pid", {}};
-    const std::string process = "/proc/" + source["pid"].dump();
-    if (std::filesystem::exists(process))
-      return {ql3::Verdict::running, ql3::Why::none, process, {}};
-    return {ql3::Verdict::not_running, ql3::Why::none, "no " + process, source.dump()};
+    if (!source.at("pid").is_number_unsigned()) throw std::runtime_error("the job names no PID");
+    utsname here{};
+    uname(&here);
+    const auto host = source.value("host", nlohmann::json());
+    if (!host.is_null() && host != here.nodename)
+      throw std::runtime_error("the worker is on another host");
+    if (kill(source["pid"].get<pid_t>(), 0) != 0 && errno == ESRCH)
+      return {ql3::Verdict::not_running, ql3::Why::none, "no such process", source.dump()};
+    return {ql3::Verdict::running, ql3::Why::none, "the process exists", {}};
   }
 };
 
@@ -50,12 +57,12 @@ int main(int argc, char** argv) {
     ql3::PassReport report;
     do {
       report = supervisor.run_pass({});
-      // fenced: our claim ran out, another may have the target. Nothing was changed; whoever holds
-      // it now decides.
       for (const ql3::TargetReport& target : report.targets)
         std::cout << target.id << ": " << to_text(target.end) << std::endl;
-    } while (report.discovered > 0 && report.failed == 0);
-    return report.failed == 0 ? 0 : 1;
+    } while (report.discovered > 0);
+    if (report.failed == 0) return 0;
+    std::cerr << (report.error ? report.error->what() : "cannot read the source") << std::endl;
+    return 1;
   } catch (const std::exception& error) {
     std::cerr << error.what() << std::endl;
     return 2;

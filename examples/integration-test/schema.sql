@@ -16,7 +16,7 @@ FROM public.orders WHERE status = 'packing' AND silent_at <= statement_timestamp
 -- Back into the queue, if it is still what was judged.
 CREATE FUNCTION requeue_order(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
 $$ UPDATE public.orders AS o SET status = 'waiting', worker = NULL, silent_at = 'infinity'
-   WHERE o.id = judged_id AND o.status = 'packing' AND o.silent_at = judged_lost_at RETURNING true $$;
+   WHERE o.id = judged_id AND o.status = 'packing' AND o.silent_at = judged_lost_at AND verdict = 'not_running' RETURNING true $$;
 
 -- Who owns the tables owns these two: what belongs to a superuser runs for superusers only.
 DO $$ BEGIN CREATE ROLE shop; EXCEPTION WHEN duplicate_object THEN NULL; END $$;

@@ -1,14 +1,16 @@
+import java.io.IOException;
+import java.nio.file.*;
 import java.sql.*;
 import java.util.*;
 
 /**
- * A supervisor with JDBC: judges the lost targets of kind "job" until none can be claimed.
+ * A supervisor with JDBC: checks the jobs of kind "job" until none can be claimed.
  *
  * <pre>java -cp postgresql.jar:. Supervisor jdbc:postgresql://... OWNER</pre>
  */
 public final class Supervisor {
   /** Moved, or refused for the moment: nothing was done, the same call may be repeated. */
-  private static final Set<String> AGAIN = Set.of("25006", "40001", "40P01", "55P03", "57P01", "57P02", "57P03");
+  private static final Set<String> AGAIN = Set.of("25006", "40001", "40P01", "53300", "55P03", "57P01", "57P02", "57P03");
 
   private final String url;
   private Connection connection;
@@ -20,6 +22,7 @@ public final class Supervisor {
   /** One statement in autocommit, as JDBC begins: no transaction is open while a probe looks. */
   private List<Object[]> once(String sql, Object... values) throws SQLException {
     if (connection == null) connection = DriverManager.getConnection(url);
+    connection.setNetworkTimeout(Runnable::run, 15_000);
     try (var statement = connection.prepareStatement(sql)) {
       for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);
       var rows = new ArrayList<Object[]>();
@@ -49,30 +52,36 @@ public final class Supervisor {
     }
   }
 
-  /** Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md). */
-  private static String probe(Integer pid) {
-    if (pid == null) return "unknown";
-    return ProcessHandle.of(pid).isPresent() ? "running" : "not_running";
+  /** Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md). */
+  private static String probe(String pid, String host) throws IOException {
+    if (pid == null) throw new IOException("the job names no PID");
+    String here = Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
+    if (host != null && !host.equals(here)) throw new IOException("the worker is on another host");
+    return ProcessHandle.of(Long.parseLong(pid)).isPresent() ? "running" : "not_running";
   }
 
   public static void main(String[] args) throws Exception {
     var db = new Supervisor(args[0]);
+    String owner = args[1];
     while (true) {
-      var token = UUID.randomUUID(); // made before the call, so that a lost reply can be asked for again
-      var page = db.ask("SELECT id, version, (source->>'pid')::int, source"
-          + " FROM ql3.ql3_claim(?, 16, '30 s', ?, '{job}')", args[1], token);
-      if (page.isEmpty()) break;
-      for (var target : page) {
-        String verdict = probe((Integer) target[2]);
-        Object word = verdict.equals("not_running")
-            ? db.ask("SELECT ql3.ql3_conclude('job', ?, ?, ?, ?, ?, ?)", target[0], args[1], token, target[1], verdict,
-                target[3]).get(0)[0]
-            : db.ask("SELECT ql3.ql3_settle('job', ?, ?, ?, ?, 'retry', '10 s', ?)", target[0], args[1], token,
-                target[1], verdict).get(0)[0];
-        // fenced: our claim ran out, another may have the target. Nothing was changed and nothing is repeated:
-        // whoever holds it now decides. stale: the facts have changed, it will be judged anew.
-        System.out.println(target[0] + ": " + word);
+      var token = UUID.randomUUID(); // created before the call, so that the call can be repeated
+      var batch = db.ask("SELECT id, version, source->>'pid', source->>'host'"
+          + " FROM ql3.ql3_claim(?, 16, '30 s', ?, '{job}')", owner, token);
+      if (batch.isEmpty()) break;
+      for (var job : batch) {
+        String verdict = "unknown", note = null;
+        try {
+          verdict = probe((String) job[2], (String) job[3]);
+        } catch (IOException | RuntimeException e) {
+          note = e.toString();
+        }
+        // The server applies the verdict and ends the claim. No result needs further action.
+        var result = db.ask("SELECT ql3.ql3_settle('job', ?, ?, ?, ?, ?, '10 s', ?)", job[0], owner, token, job[1], verdict, note);
+        System.out.println(job[0] + ": " + result.get(0)[0]);
       }
     }
+    // An empty claim can also mean that the source is unreadable.
+    var causes = db.ask("SELECT detail FROM ql3.ql3_observe(1, '{job}') WHERE state = 'blind'");
+    if (!causes.isEmpty()) throw new SQLException("cannot read the source: " + causes.get(0)[0]);
   }
 }

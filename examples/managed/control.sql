@@ -39,7 +39,7 @@ SELECT id, attempt AS run_id, status, lost_at AS created_at, lost_at, pid FROM m
 CREATE FUNCTION managed.job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE sql AS $$
   UPDATE managed.copies SET verdict = job_lost.verdict WHERE id = judged_id::bigint AND attempt = judged_run::int
-     AND lost_at = judged_lost_at AND copies.verdict IS NULL RETURNING true $$;
+     AND lost_at = judged_lost_at AND copies.verdict IS NULL AND job_lost.verdict = 'not_running' RETURNING true $$;
 
 -- Puts these jobs back, each only if it is still the attempt that was judged, and answers which are dealt with. One
 -- that is locked or refused costs itself: the others are tried without it.

@@ -1,15 +1,15 @@
 #!/usr/bin/env node
-// A supervisor with node-postgres: judges the lost targets of kind "job" until none can be claimed.
+// A supervisor with node-postgres: checks the jobs of kind "job" until none can be claimed.
 //
 //   supervisor.js postgres://... OWNER
 'use strict';
-const fs = require('fs');
+const { hostname } = require('os');
 const { randomUUID } = require('crypto');
 const { setTimeout: sleep } = require('timers/promises');
 const { Client } = require('pg');
 
 // Refused for the moment: nothing was done, the same call may be repeated.
-const AGAIN = new Set(['55P03', '40001', '40P01', '57P01', '57P02', '57P03', '25006']);
+const AGAIN = new Set(['55P03', '40001', '40P01', '57P01', '57P02', '57P03', '25006', '53300', '08P01']);
 
 // Each call is one statement in autocommit: no transaction is open while a probe looks.
 class Database {
@@ -19,7 +19,7 @@ class Database {
 
   async once(text, values) {
     if (!this.client) {
-      const client = new Client(this.connectionString);
+      const client = new Client({ connectionString: this.connectionString, connectionTimeoutMillis: 10_000, query_timeout: 15_000 });
       client.on('error', () => {}); // a connection that breaks while idle is noticed by the next call
       await client.connect();
       this.client = client;
@@ -49,30 +49,39 @@ class Database {
   }
 }
 
-// Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md).
-function probe(source) {
-  if (!source || source.pid === null) return 'unknown';
-  return fs.existsSync(`/proc/${source.pid}`) ? 'running' : 'not_running';
-}
-
-async function judge(db, owner, token, { kind, id, version, source }) {
-  const fence = [kind, id, owner, token, version]; // version is a bigint: node-postgres hands it over as a string
-  const verdict = probe(source);
-  const [{ word }] = verdict === 'not_running'
-    ? await db.ask('SELECT ql3.ql3_conclude($1, $2, $3, $4, $5, $6, $7) AS word', [...fence, verdict, source])
-    : await db.ask("SELECT ql3.ql3_settle($1, $2, $3, $4, $5, 'retry', '10 s', $6) AS word", [...fence, verdict]);
-  // fenced: our claim ran out, another may have the target. Nothing was changed and nothing is repeated:
-  // whoever holds it now decides. stale: the facts have changed, it will be judged anew.
-  console.log(`${id}: ${word}`);
-}
-
-(async ([connectionString, owner]) => {
-  const db = new Database(connectionString);
-  for (;;) {
-    const token = randomUUID(); // made before the call, so that a lost reply can be asked for again
-    const page = await db.ask("SELECT * FROM ql3.ql3_claim($1, 16, '30 s', $2, $3)", [owner, token, ['job']]);
-    if (page.length === 0) break;
-    for (const target of page) await judge(db, owner, token, target);
+// Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md).
+async function probe({ pid, host }) {
+  if (!(pid > 0)) throw new Error('the job names no PID');
+  if (host && host !== hostname()) throw new Error('the worker is on another host');
+  try {
+    process.kill(pid, 0);
+  } catch (error) {
+    if (error.code === 'ESRCH') return 'not_running';
+    if (error.code !== 'EPERM') throw error;
   }
-  await db.close();
-})(process.argv.slice(2));
+  return 'running';
+}
+
+async function supervise(db, owner) {
+  for (;;) {
+    const token = randomUUID(); // created before the call, so that the call can be repeated
+    const batch = await db.ask("SELECT id, version, source FROM ql3.ql3_claim($1, 16, '30 s', $2, '{job}')", [owner, token]);
+    if (batch.length === 0) break;
+    for (const { id, version, source } of batch) {
+      const [verdict, note] = await probe(source).then((found) => [found, null], (error) => ['unknown', String(error)]);
+      // The server applies the verdict and ends the claim. No result needs further action.
+      const [{ result }] = await db.ask("SELECT ql3.ql3_settle('job', $1, $2, $3, $4, $5, '10 s', $6) AS result",
+        [id, owner, token, version, verdict, note]);
+      console.log(`${id}: ${result}`);
+    }
+  }
+  // An empty claim can also mean that the source is unreadable.
+  const [unreadable] = await db.ask("SELECT detail FROM ql3.ql3_observe(1, '{job}') WHERE state = 'blind'");
+  if (unreadable) throw new Error(`cannot read the source: ${unreadable.detail}`);
+}
+
+const db = new Database(process.argv[2]);
+supervise(db, process.argv[3]).catch((error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+}).finally(() => db.close());

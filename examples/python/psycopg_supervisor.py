@@ -1,15 +1,15 @@
 #!/usr/bin/python3
-"""A supervisor with psycopg 3: judges the lost targets of kind "job" until none can be claimed.
+"""A supervisor with psycopg 3: checks the jobs of kind "job" until none can be claimed.
 
     psycopg_supervisor.py DSN OWNER
 """
 import os
+import socket
 import sys
 import time
 import uuid
 
 import psycopg
-from psycopg.types.json import Jsonb
 
 AGAIN = {"55P03", "40001", "40P01"}  # refused for the moment, nothing was done
 
@@ -22,7 +22,7 @@ class Database:
 
     def once(self, statement, *values):
         if self.connection is None:
-            self.connection = psycopg.connect(self.dsn, autocommit=True)
+            self.connection = psycopg.connect(self.dsn, connect_timeout=10, autocommit=True)
         return self.connection.execute(statement, values).fetchall()
 
     def ask(self, statement, *values, patience=30.0):
@@ -42,32 +42,36 @@ class Database:
 
 
 def probe(source):
-    """Only the form; a real one compares start times too, since a pid is given again (docs/5-extend/probes.md)."""
-    if source is None or source["pid"] is None:
-        return "unknown"
-    return "running" if os.path.exists(f"/proc/{source['pid']}") else "not_running"
-
-
-def judge(db, owner, token, kind, target, version, source):
-    fence, verdict = (kind, target, owner, token, version), probe(source)
-    if verdict == "not_running":
-        [(word,)] = db.ask("SELECT ql3.ql3_conclude(%s, %s, %s, %s, %s, %s, %s)", *fence, verdict, Jsonb(source))
-    else:  # a retry noted as "running" is not counted as a failure
-        [(word,)] = db.ask("SELECT ql3.ql3_settle(%s, %s, %s, %s, %s, 'retry', '10 s', %s)", *fence, verdict)
-    # fenced: our claim ran out, another may have the target. Nothing was changed and nothing is repeated:
-    # whoever holds it now decides. stale: the facts have changed, it will be judged anew.
-    print(f"{target}: {word}", flush=True)
+    """Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md)."""
+    if not source["pid"]:
+        raise LookupError("the job names no PID")
+    if source.get("host") not in (None, socket.gethostname()):
+        raise LookupError("the worker is on another host")
+    try:
+        os.getpgid(source["pid"])
+    except ProcessLookupError:
+        return "not_running"
+    return "running"
 
 
 def main(dsn, owner):
     db = Database(dsn)
     while True:
-        token = uuid.uuid4()  # made before the call, so that a lost reply can be asked for again
-        page = db.ask("SELECT kind, id, version, source FROM ql3.ql3_claim(%s, 16, '30 s', %s, '{job}')", owner, token)
-        if not page:
-            return
-        for target in page:
-            judge(db, owner, token, *target)
+        token = uuid.uuid4()  # created before the call, so that the call can be repeated
+        batch = db.ask("SELECT id, version, source FROM ql3.ql3_claim(%s, 16, '30 s', %s, '{job}')", owner, token)
+        if not batch:
+            break
+        for job, version, source in batch:
+            try:
+                verdict, note = probe(source), None
+            except Exception as error:
+                verdict, note = "unknown", repr(error)
+            # The server applies the verdict and ends the claim. No result needs further action.
+            [(result,)] = db.ask("SELECT ql3.ql3_settle('job', %s, %s, %s, %s, %s, '10 s', %s)", job, owner, token, version, verdict, note)
+            print(f"{job}: {result}", flush=True)
+    # An empty claim can also mean that the source is unreadable.
+    for (detail,) in db.ask("SELECT detail FROM ql3.ql3_observe(1, '{job}') WHERE state = 'blind'"):
+        sys.exit(f"cannot read the source: {detail}")
 
 
 if __name__ == "__main__":

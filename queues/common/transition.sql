@@ -19,7 +19,10 @@ DECLARE
   unused text;                        -- an assignment is far cheaper than PERFORM
 @job_variables@
 BEGIN
-  -- 1. A presumption may have been revoked since the verdict.
+  -- 1. A supervisor in SQL can pass any verdict to ql3_conclude. A presumption may have been revoked.
+  IF verdict IN ('running', 'unknown') THEN
+    RETURN false;
+  END IF;
   IF is_presumed THEN
     IF NOT @home@.@prefix@_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
       RETURN false;

@@ -2814,7 +2814,10 @@ DECLARE
   channel constant text := (parse_ident('public.river_job'))[1] || '.river_insert';
   job record;
 BEGIN
-  -- 1. A presumption may have been revoked since the verdict.
+  -- 1. A supervisor in SQL can pass any verdict to ql3_conclude. A presumption may have been revoked.
+  IF verdict IN ('running', 'unknown') THEN
+    RETURN false;
+  END IF;
   IF is_presumed THEN
     IF NOT ql3_queue_river.ql3_river_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
       RETURN false;

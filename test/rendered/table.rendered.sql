@@ -3840,7 +3840,10 @@ DECLARE
   must_fail boolean;
   job record;
 BEGIN
-  -- 1. A presumption may have been revoked since the verdict.
+  -- 1. A supervisor in SQL can pass any verdict to ql3_conclude. A presumption may have been revoked.
+  IF verdict IN ('running', 'unknown') THEN
+    RETURN false;
+  END IF;
   IF is_presumed THEN
     IF NOT ql3_queue_jobs.ql3_jobs_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
       RETURN false;

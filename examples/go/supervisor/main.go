@@ -1,14 +1,16 @@
-// A supervisor with pgx: judges the lost targets of kind "job" until none can be claimed.
+// A supervisor with pgx: checks the jobs of kind "job" until none can be claimed.
 //
 //	supervisor 'host=... user=...' OWNER
 package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/google/uuid"
@@ -17,21 +19,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-type target struct {
-	ID, Source string
-	Version    int64
-	PID        *int
+type job struct {
+	ID      string
+	Version int64
+	Source  []byte
 }
 
 // The server is ending or has moved, or refuses for the moment: nothing was done.
-var passing = map[string]bool{"25006": true, "40001": true, "40P01": true, "55P03": true, "57P01": true, "57P03": true}
+var passing = map[string]bool{"25006": true, "40001": true, "40P01": true, "53300": true, "55P03": true, "57P01": true, "57P02": true, "57P03": true}
 
 // ask gets the rows of one statement: no transaction is open while a probe looks. Where the answer was lost it asks again, as it
 // was: ql3 knows the call by its token, and answers the same.
 func ask[T any](db *pgxpool.Pool, to pgx.RowToFunc[T], statement string, values ...any) []T {
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(500 * time.Millisecond) {
-		rows, _ := db.Query(context.Background(), statement, values...)
+		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+		rows, _ := db.Query(ctx, statement, values...)
 		page, err := pgx.CollectRows(rows, to)
+		cancel()
 		if err == nil {
 			return page
 		}
@@ -42,18 +46,22 @@ func ask[T any](db *pgxpool.Pool, to pgx.RowToFunc[T], statement string, values 
 	}
 }
 
-// judge is only the form; a real probe compares start times too, since a pid is given again (docs/5-extend/probes.md).
-func judge(db *pgxpool.Pool, owner, token string, t target) string {
-	note := "unknown"
-	if t.PID != nil {
-		note = "running"
-		if _, err := os.Stat(fmt.Sprintf("/proc/%d", *t.PID)); errors.Is(err, os.ErrNotExist) {
-			return ask(db, pgx.RowTo[string], "SELECT ql3.ql3_conclude('job', $1, $2, $3, $4, 'not_running', $5)",
-				t.ID, owner, token, t.Version, t.Source)[0]
-		}
+// Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md).
+func probe(source []byte) (string, error) {
+	var worker struct {
+		PID  int
+		Host string
 	}
-	return ask(db, pgx.RowTo[string], "SELECT ql3.ql3_settle('job', $1, $2, $3, $4, 'retry', '10 s', $5)",
-		t.ID, owner, token, t.Version, note)[0]
+	if err := json.Unmarshal(source, &worker); err != nil || worker.PID <= 0 {
+		return "", errors.New("the job names no PID")
+	}
+	if here, _ := os.Hostname(); worker.Host != "" && worker.Host != here {
+		return "", errors.New("the worker is on another host")
+	}
+	if errors.Is(syscall.Kill(worker.PID, 0), syscall.ESRCH) {
+		return "not_running", nil
+	}
+	return "running", nil
 }
 
 func main() {
@@ -62,16 +70,25 @@ func main() {
 		log.Fatal(err)
 	}
 	for owner := os.Args[2]; ; {
-		token := uuid.NewString() // made before the call, so that a lost reply can be asked for again
-		page := ask(db, pgx.RowToStructByPos[target],
-			"SELECT id, source::text, version, (source->>'pid')::int FROM ql3.ql3_claim($1, 16, '30 s', $2, $3)", owner, token, []string{"job"})
-		for _, t := range page {
-			// fenced: our claim ran out, another may have the target. Nothing was changed and nothing is repeated:
-			// whoever holds it now decides. stale: the facts have changed, it will be judged anew.
-			fmt.Printf("%s: %s\n", t.ID, judge(db, owner, token, t))
+		token := uuid.NewString() // created before the call, so that the call can be repeated
+		batch := ask(db, pgx.RowToStructByPos[job], "SELECT id, version, source FROM ql3.ql3_claim($1, 16, '30 s', $2, '{job}')", owner, token)
+		if len(batch) == 0 {
+			break
 		}
-		if len(page) == 0 {
-			return
+		for _, j := range batch {
+			var note any
+			verdict, err := probe(j.Source)
+			if err != nil {
+				verdict, note = "unknown", err.Error()
+			}
+			// The server applies the verdict and ends the claim. No result needs further action.
+			result := ask(db, pgx.RowTo[string], "SELECT ql3.ql3_settle('job', $1, $2, $3, $4, $5, '10 s', $6)",
+				j.ID, owner, token, j.Version, verdict, note)
+			fmt.Printf("%s: %s\n", j.ID, result[0])
 		}
+	}
+	// An empty claim can also mean that the source is unreadable.
+	if causes := ask(db, pgx.RowTo[string], "SELECT detail FROM ql3.ql3_observe(1, '{job}') WHERE state = 'blind'"); len(causes) > 0 {
+		log.Fatal("cannot read the source: ", causes[0])
 	}
 }

@@ -29,3 +29,6 @@ EXECUTE claim('replica-2', :'theirs', '30 s') \gset
 EXECUTE look_again(:'id', 'replica-2', :'theirs', :version);
 EXECUTE requeue(:'id', 'replica-1', :'mine', :slow, :'worker');
 TABLE stand;
+
+-- The source is readable, so an empty claim means that there is nothing to check.
+EXECUTE unreadable;

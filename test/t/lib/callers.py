@@ -12,8 +12,8 @@ import time
 from program import ROOT, has, ok, same, until, Stage
 from pooler import Pooler
 from proxy import Proxy
+from supervisor_cases import GONE, SupervisorCases
 
-GONE = 2147483000  # no process has such a number
 LIMIT = 200
 AMBIGUOUS = (303, 408, 409, 500, 502, 504)  # HTTP statuses that do not prove that nothing happened
 
@@ -57,7 +57,7 @@ class Ledger:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
 
-class Callers:
+class Callers(SupervisorCases):
     """The server, the ledger, and one example after another. `supervisor` and `dispatcher` are the commands
     that the database follows, which `database` tells from host, port and user in the driver's own words."""
 
@@ -65,9 +65,9 @@ class Callers:
         self.name, self.tcp = name, tcp
         self.stage = Stage(name, "track_functions=all")
         self.ask, self.value = self.stage.ask, self.stage.value
-        self.ask("SELECT ql3.ql3_detach_source('job'); ALTER TABLE jobs ADD pid integer")
+        self.ask("SELECT ql3.ql3_detach_source('job'); ALTER TABLE jobs ADD pid integer, ADD host text")
         self.ask("CREATE OR REPLACE VIEW lost_jobs AS SELECT id, id AS run_id, status, created_at, lease_expires_at "
-                 "AS lost_at, pid FROM jobs WHERE status = 'running' AND lease_expires_at <= statement_timestamp()")
+                 "AS lost_at, pid, host FROM jobs WHERE status = 'running' AND lease_expires_at <= statement_timestamp()")
         self.ask("SELECT ql3.ql3_attach_source('job', 'lost_jobs', 'job_lost(text,text,timestamptz,text,jsonb)')")
         self.proxy, self.ledger = Proxy(self.stage, tcp), Ledger()
         self.supervisor = self.dispatcher = self.database = None
@@ -77,7 +77,7 @@ class Callers:
         # Whether the dispatcher itself tries again what was not sent.
         self.persists = False
         # The call that concludes, and how often it is called for three targets that are fenced and two that are claimed anew.
-        self.conclude, self.conclusions = "ql3_conclude", 5
+        self.conclude, self.conclusions = "ql3_settle", 5
 
     def end(self):
         self.proxy.close()
@@ -99,55 +99,6 @@ class Callers:
         self.stage.jobs(*pids)
         for job, pid in pids.items():
             self.ask("UPDATE jobs SET pid = %s WHERE id = %s", pid, job)
-
-    # --- the supervisor -------------------------------------------------------------------------
-
-    def judges(self):
-        self.jobs(gone=GONE, lives=os.getpid(), odd=None)
-        code, said = self.run(self.supervisor, "alpha")
-        same((code, sorted(said.splitlines())), (0, ["gone: concluded", f"lives: {self.put_off}", f"odd: {self.put_off}"]),
-             "it judges each by what it sees")
-        same(self.stage.statuses(), {"gone": "lost", "lives": "running", "odd": "running"}, "only what is gone was moved")
-        same([self.stage.control(job, "state || ' ' || failure_count") for job in ("lives", "odd")],
-             ["retry 0", "retry 1"], "one that runs is no failure, one that it cannot tell is")
-
-    def is_fenced(self):
-        """While it judges, its claims run out; another takes one of them and parks it."""
-        self.jobs(a=GONE, b=GONE, c=GONE)
-        before = self.called(self.conclude)
-        taken = []
-
-        def takeover():
-            self.ask("UPDATE ql3.run_recovery_controls SET expires_at = clock_timestamp(), due_at = clock_timestamp() "
-                     "WHERE state = 'claimed'")
-            [(job, token, version)] = self.ask("SELECT id, token, version FROM ql3.ql3_claim('other', 1, kinds => '{job}')")
-            taken.append(job)
-            self.ask("SELECT ql3.ql3_settle('job', %s, 'other', %s, %s, 'manual')", job, token, version)
-
-        self.proxy.order("first", self.conclude, takeover)
-        code, said = self.run(self.supervisor, "alpha")
-        words = [line.split(": ")[1] for line in said.splitlines()]
-        same((code, words), (0, ["fenced"] * 3 + ["concluded"] * 2), "it drops what is fenced, and claims anew")
-        same(self.stage.statuses(), {job: "running" if job in taken else "lost" for job in "abc"},
-             "what another has judged stays as it is")
-        same({job: self.stage.judged(job) for job in "abc"},
-             {job: [("other", "manual", "settled")] if job in taken else [("alpha", "resolved", "concluded")] for job in "abc"},
-             "each was judged once, by the one who held it")
-        same(self.called(self.conclude) - before, self.conclusions, "a conclusion that is fenced is not repeated")
-
-    def loses_replies(self):
-        """The connection ends between the commit and its reply, for a claim and for two conclusions."""
-        self.jobs(a=GONE, b=GONE, c=GONE)
-        for function in ("ql3_claim", self.conclude, self.conclude):
-            self.proxy.order("lose", function)
-        done = len(self.proxy.done)
-        code, said = self.run(self.supervisor, "alpha")
-        same((code, sorted(said.splitlines())), (0, ["a: concluded", "b: concluded", "c: concluded"]),
-             "it asks again, under the same token, and is told the same")
-        same(len(self.proxy.done) - done, 3, "three replies were lost")
-        same(self.stage.statuses(), {"a": "lost", "b": "lost", "c": "lost"}, "nothing waits for a claim to run out")
-        same([[(owner, result) for owner, _, result in self.stage.judged(job)] for job in "abc"],
-             [[("alpha", "concluded")]] * 3, "each was concluded once")
 
     # --- dispatch -------------------------------------------------------------------------------
 
@@ -280,7 +231,7 @@ class Callers:
 
     def all(self):
         started = time.monotonic()
-        for case in (self.judges, self.is_fenced, self.loses_replies, self.dispatches, self.outcomes,
+        for case in (self.supervises, self.dispatches, self.outcomes,
                      self.loses_dispatch_replies, self.loses_permit, self.halted, self.foreign):
             print(f"# {self.name} {case.__name__} at {time.monotonic() - started:.1f} s", flush=True)
             case()

@@ -137,7 +137,10 @@ BEGIN
     CREATE OR REPLACE FUNCTION ql3_mirror.%1$I(
       judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
     RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off
-    AS $body$ BEGIN RETURN ql3_watch.decide(%1$L, $1, $2, $3, $4, $5); END $body$
+    AS $body$ BEGIN
+      IF verdict IN ('running', 'unknown') THEN RETURN false; END IF;
+      RETURN ql3_watch.decide(%1$L, $1, $2, $3, $4, $5);
+    END $body$
     $create$, job_kind, listing);
   PERFORM ql3.ql3_attach_source(
     job_kind, format('ql3_mirror.%I', job_kind)::regclass,
