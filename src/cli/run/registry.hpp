@@ -110,13 +110,14 @@ struct ChildReport {
 class Registry {
  public:
   explicit Registry(const Launch& launch);
+  virtual ~Registry() = default;
 
-  std::vector<IncarnationTable> tables();
+  virtual std::vector<IncarnationTable> tables();
   // Whether a renewal has shown that tables() would now return something else.
   bool have_tables_changed() const { return seen_catalog_ != listed_catalog_; }
-  Route enroll(const std::string& table, const Incarnation& incarnation);
+  virtual Route enroll(const std::string& table, const Incarnation& incarnation);
   // One for each table, in order.
-  std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
+  virtual std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
   // The time since the worker last took a job, up to `longest`; zero if it may have one.
@@ -135,10 +136,10 @@ class Registry {
   // Returns the tags that still wait for sessions to end.
   std::vector<std::string> release(const std::string& table);
   void prune(const std::string& table);
-  TaggedSessions sessions();
+  virtual TaggedSessions sessions();
   bool has_job(const std::string& table);
   // Whether the server sees this process's own socket, and not that of a proxy.
-  bool is_unproxied();
+  virtual bool is_unproxied();
 
   // Grows whenever the connection may have been lost.
   int breaks() const { return breaks_; }
