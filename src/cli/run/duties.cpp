@@ -25,7 +25,7 @@ constexpr auto idle_worker_grace = std::chrono::seconds(4);
 }  // namespace
 
 void Duties::run(bool is_pooled) {
-  const bool is_witness_due = witness_at_ && BootClock::now() >= *witness_at_;
+  const bool is_witness_due = witness_at_ && launch_.now() >= *witness_at_;
   witness_at_.reset();
   // After a timeout, the next renewal must not wait for further ones.
   const int breaks = registry_.breaks();
@@ -36,7 +36,7 @@ void Duties::run(bool is_pooled) {
 
 // How long the worker has had no job in any queue. A queue that cannot be read may have one.
 Milliseconds Duties::check_idleness(Clock::Time since) {
-  auto idle = std::chrono::floor<Milliseconds>(BootClock::now() - since);
+  auto idle = std::chrono::floor<Milliseconds>(launch_.now() - since);
   in_groups(
       tables_, [](const Registration&) { return true; },
       [&](TableGroup group) { idle = registry_.idle_time(group, idle); },
@@ -57,7 +57,7 @@ void Duties::take_stops() {
   }
   const std::optional<Clock::Time> idle_since = std::exchange(idle_since_, {});
   const Milliseconds idle_for = idle_since ? check_idleness(*idle_since) : Milliseconds(0);
-  const Clock::Time checked_at = BootClock::now();
+  const Clock::Time checked_at = launch_.now();
   if (registry_.breaks() != breaks) return;
 
   StopRequests requests;
@@ -75,7 +75,7 @@ void Duties::take_stops() {
     ask_all();
   for (Lease::Stop& stop : requests.stops) lease_.request_stop(std::move(stop));
   if (requests.is_suspect) idle_since_ = checked_at - idle_for;
-  if (requests.is_restart) restarted_at_ = BootClock::now();
+  if (requests.is_restart) restarted_at_ = launch_.now();
 }
 
 void Duties::witness(bool is_due) {
@@ -94,7 +94,7 @@ void Duties::witness(bool is_due) {
         needs_entry = needs_entry || turn.needs_entry;
         if (!turn.wait || *turn.wait >= launch_.renewal_interval()) return;
         witness_at_ =
-            earliest_time(witness_at_, BootClock::now() + std::max(*turn.wait, Milliseconds(250)));
+            earliest_time(witness_at_, launch_.now() + std::max(*turn.wait, Milliseconds(250)));
       },
       [this](const std::string& table, const StoreError& error) {
         warnings_.warn(
@@ -134,8 +134,8 @@ bool Duties::clean_up(Registration& registration) {
       std::this_thread::sleep_for(Milliseconds(50));
       registry_.release(table);
     }
-    if (BootClock::now() >= registration.prune_at) {
-      registration.prune_at = BootClock::now() + jittered(std::chrono::hours(1));
+    if (launch_.now() >= registration.prune_at) {
+      registration.prune_at = launch_.now() + jittered(std::chrono::hours(1));
       registry_.prune(table);
     }
   } catch (const StoreError& error) {

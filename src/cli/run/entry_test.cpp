@@ -24,7 +24,7 @@ std::optional<Clock::Time> next_password_test(const Launch& launch) {
   if (!launch.presume_after || connection_setting(launch.database, "password").empty()) {
     return std::nullopt;
   }
-  return BootClock::now() +
+  return launch.now() +
          jittered(std::min<Clock::Length>(5 * *launch.presume_after, std::chrono::minutes(5)));
 }
 
@@ -53,7 +53,7 @@ EntryTest::EntryTest(const Launch& launch, Registry& registry, Registrations& ta
 
 void EntryTest::run(bool is_needed) {
   finish();
-  if (!test_.valid() && (is_needed || (due_ && BootClock::now() >= *due_))) {
+  if (!test_.valid() && (is_needed || (due_ && launch_.now() >= *due_))) {
     start();
     finish();
   }
@@ -85,8 +85,8 @@ void EntryTest::finish() {
   refusal_ = test_.get();
   is_reported_ = false;
   // A refusal is a warning of "ql3 doctor" until a test succeeds.
-  due_ = refusal_ ? BootClock::now() + jittered(std::chrono::seconds(30))
-                  : next_password_test(launch_);
+  due_ =
+      refusal_ ? launch_.now() + jittered(std::chrono::seconds(30)) : next_password_test(launch_);
 }
 
 }  // namespace ql3::cli::wrapper

@@ -41,7 +41,9 @@ struct Launch {
   std::string state_directory;   // empty: none
 
   Incarnation self;
+  const Clock* clock = &boot_clock();  // of the renewer and its duties
 
+  Clock::Time now() const { return clock->now(); }
   Milliseconds renewal_interval() const { return lease / 6; }
   // A connection that has gone silent must be replaced before others give up on this wrapper.
   Milliseconds statement_limit() const {

@@ -25,37 +25,36 @@ constexpr std::size_t durable_group_size_max = 16;
 }  // namespace
 
 void Renewer::run(const std::stop_token& stop) {
-  while (!stop.stop_requested() && !lease_.is_lost()) {
-    const Clock::Time began = BootClock::now();
-    warnings_.begin_round();
-    failure_.reset();
-    check_ability_to_freeze();
-    renew_all();
+  while (!stop.stop_requested() && !lease_.is_lost()) wait_for_round(run_round(), stop);
+}
 
-    Clock::Time next;
-    if (failure_) {
-      report_failure(*failure_, began);
-      next = BootClock::now() + retry_pause();
-    } else {
-      failed_rounds_ = 0;
-      refused_since_.reset();
-      lease_.finish_attempt({});
-      const bool kept_session = tag_check_.keeps_session();
-      const int breaks = registry_.breaks();
-      const bool had_tag = tag_check_.has_arrived();
-      report_shutdown();
-      if (registry_.breaks() == breaks) duties_.run(is_pooled_);
-      if (will_freeze_ && !had_tag && tag_check_.has_arrived()) {
-        log::info(
-            "the worker runs under the lease, so it is frozen after {} without the database; "
-            "--presume-dead 60s avoids that",
-            to_text(launch_.lease));
-      }
-      if (registry_.breaks() == breaks) pool_watch_.report(true);
-      next = tag_check_.keeps_session() == kept_session ? next_round(began) : began;
-    }
-    wait_for_round(next, stop);
+Clock::Time Renewer::run_round() {
+  const Clock::Time began = launch_.now();
+  warnings_.begin_round();
+  failure_.reset();
+  check_ability_to_freeze();
+  renew_all();
+  if (failure_) {
+    report_failure(*failure_, began);
+    return launch_.now() + retry_pause();
   }
+
+  failed_rounds_ = 0;
+  refused_since_.reset();
+  lease_.finish_attempt({});
+  const bool kept_session = tag_check_.keeps_session();
+  const int breaks = registry_.breaks();
+  const bool had_tag = tag_check_.has_arrived();
+  report_shutdown();
+  if (registry_.breaks() == breaks) duties_.run(is_pooled_);
+  if (will_freeze_ && !had_tag && tag_check_.has_arrived()) {
+    log::info(
+        "the worker runs under the lease, so it is frozen after {} without the database; "
+        "--presume-dead 60s avoids that",
+        to_text(launch_.lease));
+  }
+  if (registry_.breaks() == breaks) pool_watch_.report(true);
+  return tag_check_.keeps_session() == kept_session ? next_round(began) : began;
 }
 
 void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
@@ -63,7 +62,7 @@ void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
   for (;;) {
     const Clock::Time until = std::min(next, pool_watch_.next_scan().value_or(next));
     std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, stop, until - BootClock::now(), [this] { return has_new_signal_; });
+    wake_.wait_for(lock, stop, until - launch_.now(), [this] { return has_new_signal_; });
     if (std::exchange(has_new_signal_, false) || stop.stop_requested() || until == next) return;
     lock.unlock();
     pool_watch_.scan();
@@ -74,7 +73,7 @@ void Renewer::wait_for_round(Clock::Time next, const std::stop_token& stop) {
 
 void Renewer::note_shutdown() {
   const std::lock_guard lock(mutex_);
-  shutdown_until_ = BootClock::now() + launch_.shutdown_limit();
+  shutdown_until_ = launch_.now() + launch_.shutdown_limit();
   has_new_signal_ = true;
   wake_.notify_all();
 }
@@ -141,7 +140,7 @@ void Renewer::report_failure(const StoreError& error, Clock::Time began) {
   const std::optional<Clock::Time> end = lease_end();
   std::string remedy;
   // The worker cannot commit without the standby either, and its end would not bring that back.
-  if (end && BootClock::now() >= *end && !missed_standby_)
+  if (end && launch_.now() >= *end && !missed_standby_)
     remedy = remedy_unless_outage(error, launch_.database, is_pooled_);
   if (!end || remedy.empty()) {
     refused_since_.reset();
@@ -157,7 +156,7 @@ void Renewer::renew_all() {
     missed_standby_ = registry_.missed_standby();
   };
   try {
-    if (BootClock::now() >= list_at_ || registry_.have_tables_changed() ||
+    if (launch_.now() >= list_at_ || registry_.have_tables_changed() ||
         registry_.breaks() != listed_breaks_) {
       list_tables();
     }
@@ -203,7 +202,7 @@ void Renewer::list_tables() {
     }
   }
   // A grant or a new membership can end a warning without a change to any table.
-  list_at_ = BootClock::now() + (warnings_.has_any() ? Clock::Length() : std::chrono::minutes(1));
+  list_at_ = launch_.now() + (warnings_.has_any() ? Clock::Length() : std::chrono::minutes(1));
 }
 
 void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
@@ -212,7 +211,7 @@ void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
     if (std::ranges::find(existing, table, &IncarnationTable::name) != existing.end()) {
       ++known;
     } else if (known->second.can_expire &&
-               BootClock::now() >= known->second.lease_end + launch_.watchdog_delay()) {
+               launch_.now() >= known->second.lease_end + launch_.watchdog_delay()) {
       lease_.lose(fmt::format("its lease may have expired before {} was dropped", table));
       ++known;
     } else {
@@ -228,7 +227,7 @@ void Renewer::enroll(const IncarnationTable& table) {
   const Route route = registry_.enroll(table.name, launch_.self);
   // Pruning may read all running jobs, which a deploy must not do for each of its workers.
   // Wrappers that never live for long still prune, once their rows have piled up.
-  const Clock::Time now = BootClock::now();
+  const Clock::Time now = launch_.now();
   tables_[table.name] = {
       .table = table,
       .lease_end = now + launch_.lease,
@@ -272,7 +271,7 @@ RenewalTerms Renewer::renewal_terms(TableGroup group) const {
 
 void Renewer::renew(TableGroup group) {
   // The server starts the lease later than this, however long the reply takes.
-  const Clock::Time sent = BootClock::now();
+  const Clock::Time sent = launch_.now();
   const RenewalTerms terms = renewal_terms(group);
   const std::vector<Renewal> renewals = registry_.renew(group, terms);
   // A standby that has a later commit has this one too.
@@ -297,7 +296,7 @@ void Renewer::apply(Registration& registration, const Renewal& renewal, Clock::T
     registration.release_due = renewal.result == Renewed::release_due;
     registration.is_witness = renewal.is_witness;
     registration.breaks = registry_.breaks();
-  } else if (registration.can_expire && BootClock::now() >= registration.lease_end) {
+  } else if (registration.can_expire && launch_.now() >= registration.lease_end) {
     lease_.lose(fmt::format("its lease has lapsed, and its row in {} is missing", table));
   } else {
     warnings_.warn(fmt::format("the row in {} is missing; registering again", table));

@@ -24,6 +24,8 @@ class Renewer {
       : launch_(launch), registry_(registry), lease_(lease), will_freeze_(!launch.no_freeze) {}
 
   void run(const std::stop_token& stop);
+  // Renews once, and performs the duties that follow. Returns when the next round is due.
+  Clock::Time run_round();
   bool registered() const { return !tables_.empty(); }
 
   // A stop signal has arrived, which the database must learn at once. These two are for any thread.

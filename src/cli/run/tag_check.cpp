@@ -19,7 +19,7 @@ constexpr std::chrono::seconds wait_without_session{60};
 }  // namespace
 
 void TagCheck::run(TableGroup tables, bool is_pooled) {
-  const Clock::Time now = BootClock::now();
+  const Clock::Time now = launch_.now();
   const Clock::Length age = now - launch_.self.started;
   const bool awaits_session = launch_.presume_after && !is_pooled && !keeps_session_;
   if ((arrived_ && !awaits_session) || tables.empty() || now < next_) return;
@@ -47,7 +47,7 @@ void TagCheck::run(TableGroup tables, bool is_pooled) {
 
 // A session's tag says nothing here. Each look reads the running jobs, so they become rarer.
 void TagCheck::look_for_name(TableGroup tables) {
-  const Clock::Length age = BootClock::now() - launch_.self.started;
+  const Clock::Length age = launch_.now() - launch_.self.started;
   if (age < next_look_) return;
   next_look_ = 2 * age + std::chrono::seconds(1);
   arrived_ = std::ranges::any_of(
