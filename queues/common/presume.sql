@@ -16,10 +16,12 @@ ALTER TABLE @home@.@prefix@_incarnations
   -- Why its last test connection failed
   ADD COLUMN IF NOT EXISTS refusal          text CHECK (refusal IN ('login', 'connection')),
   ADD COLUMN IF NOT EXISTS has_own_pool     boolean,      -- its pooler runs on its own host
+  ADD COLUMN IF NOT EXISTS last_session     integer,      -- of its last renewal, unless pooled
   -- What witnesses have noted since its last renewal
   ADD COLUMN IF NOT EXISTS worker_active_at timestamptz,  -- the last request of a tagged session
   ADD COLUMN IF NOT EXISTS heard_clock      interval,     -- the route's clock when it fell silent
   ADD COLUMN IF NOT EXISTS closed_clock     interval,     -- and when its sessions were gone
+  ADD COLUMN IF NOT EXISTS evicted_at       timestamptz,  -- see leftovers.sql
   ADD COLUMN IF NOT EXISTS open_sessions    integer[],    -- those that a requeue terminates
   ADD COLUMN IF NOT EXISTS presumption_used boolean NOT NULL DEFAULT false;
 
@@ -30,6 +32,8 @@ RETURNS bigint LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
 $$;
 
 -- Include: routes
+
+-- Include: leftovers
 
 -- Include: witness
 

@@ -43,6 +43,7 @@ DECLARE
   me record;
   moment timestamptz;
   was_away boolean;
+  own_session integer;
 BEGIN
   is_witness := false;
   IF patience < '12 seconds' THEN
@@ -54,15 +55,16 @@ BEGIN
   moment := clock_timestamp();
   was_away := me.server_started IS NOT NULL
               AND (reconnected OR me.renewed_at < moment - me.lease / 3);
+  own_session := CASE WHEN NOT me.pooled AND patience IS NOT NULL THEN pg_backend_pid() END;
   -- The server's time may step back, so a renewal erases what witnesses noted instead of outdating it.
   IF FOUND AND (was_away OR coalesce(me.presumed_on, me.heard_at, me.presumed_at) IS NOT NULL
-                OR (me.presume_after, me.backend, me.tag_seen)
-                   IS DISTINCT FROM (patience, own_backend, saw_tag)) THEN
+                OR (me.presume_after, me.backend, me.last_session, me.tag_seen)
+                   IS DISTINCT FROM (patience, own_backend, own_session, saw_tag)) THEN
     UPDATE @home@.@prefix@_incarnations
-       SET presume_after = patience, backend = own_backend, tag_seen = saw_tag,
+       SET presume_after = patience, backend = own_backend, last_session = own_session, tag_seen = saw_tag,
            heard_at = NULL, heard_clock = NULL, closed_clock = NULL, worker_active_at = NULL,
            presumed_at = NULL, presumed_by = NULL, presumed_on = NULL,
-           open_sessions = NULL, presumption_used = false,
+           open_sessions = NULL, presumption_used = false, evicted_at = NULL,
            steady_since = CASE WHEN was_away THEN moment ELSE steady_since END,
            away_since = CASE WHEN was_away THEN renewed_at ELSE away_since END,
            returned_at = CASE WHEN was_away THEN moment ELSE returned_at END,

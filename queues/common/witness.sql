@@ -4,6 +4,72 @@
 CREATE OR REPLACE FUNCTION @home@.@prefix@_closed_window(patience interval) RETURNS interval
 LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(patience OPERATOR(pg_catalog./) 10, '7 s') $$;
 
+-- Decides about one late wrapper, from the facts that incarnation_presume has gathered. It reads no
+-- table and no clock, and writes nothing.
+--
+-- heard: the last sign of life, or excuse, since the wrapper's last renewal.
+-- silent_from, closed_from: the route's clock when each rule began to count, or NULL if it does not.
+-- due: when the first of them runs out. rule: the one that applies now, if any.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_judge_silence(
+  late record, witness record, moment timestamptz,
+  OUT heard timestamptz, OUT silent_from interval, OUT closed_from interval,
+  OUT due timestamptz, OUT rule text, OUT needs_entry boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
+  -- estimate serves where no test connection takes that wrapper's route.
+  server_is_full constant boolean := witness.sees_full_server AND (witness.pooled OR NOT witness.makes_tests)
+                                     AND NOT late.has_session AND NOT late.pooled;
+  -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
+  -- failed test starts the time again.
+  route_test_failed constant boolean := late.jammed_at > greatest(late.renewed_at, late.heard_at)
+                                        AND late.jammed_at <= moment;
+  -- So does the turn of a wrapper whose last test has failed, because it gets a turn only if no
+  -- other one reports.
+  own_test_failed constant boolean := witness.refusal = 'connection' AND witness.has_turn
+                                      AND witness.pooled = late.pooled;
+  may_be_locked_out constant boolean := (server_is_full OR route_test_failed OR own_test_failed) IS TRUE;
+  entry_is_proven constant boolean := (witness.has_entered OR NOT witness.makes_tests) AND NOT late.is_refused;
+
+  sessions_are_gone constant boolean := NOT late.has_session AND late.active_at IS NULL;
+  -- A restart or a failover closes every session. If others lost theirs too, as when a shared NAT
+  -- gateway restarts, the close says nothing about this container either.
+  close_is_a_sign constant boolean := late.backend IS NOT NULL AND NOT late.shared_a_break
+                                      AND late.server_started = witness.server_started;
+  -- A single worker's successor has no earlier renewals, and counts if it connected at once.
+  witness_had_no_break constant boolean :=
+    witness.steady_since < greatest(late.renewed_at, witness.started_at + interval '5 s');
+  closed_due timestamptz;
+BEGIN
+  -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
+  heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
+                    CASE WHEN may_be_locked_out THEN moment END);
+  IF heard <= late.renewed_at THEN
+    heard := NULL;
+  END IF;
+  -- A failover can lose the last renewals, so readings count only on the server that took them.
+  IF heard IS NOT DISTINCT FROM late.heard_at AND late.presumed_on = witness.server_started
+     AND (heard > moment) IS NOT TRUE THEN
+    silent_from := late.heard_clock;
+  END IF;
+  silent_from := coalesce(silent_from, late.clock - greatest(
+    '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+
+  IF sessions_are_gone AND close_is_a_sign AND NOT may_be_locked_out THEN
+    closed_from := coalesce(late.closed_clock, CASE WHEN witness_had_no_break THEN late.clock END);
+  END IF;
+
+  closed_due := moment + @home@.@prefix@_closed_window(late.presume_after) - (late.clock - closed_from);
+  due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
+  rule := CASE WHEN NOT entry_is_proven THEN NULL
+               WHEN closed_due <= moment THEN 'closed'
+               WHEN due <= moment THEN 'silent' END;
+  -- After a failed test they go on, so that the time counts from the end of the trouble.
+  needs_entry := rule IS NULL AND witness.has_turn
+                 AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at
+                      OR late.evicted_at IS NOT NULL) IS TRUE;
+END $$;
+
 -- Applies the rules to what a witness has seen: the sessions of its role, the last request under
 -- each tag, and whether the limits on connections seem to be reached. A witness of release 1.3.0
 -- makes no test connections, and passes false as `can_test`.
@@ -24,16 +90,12 @@ DECLARE
   moment constant timestamptz := statement_timestamp();
   me record;
   late record;
-  locked_out boolean;
-  heard timestamptz;
-  silent_from interval;
-  closed_from interval;
-  closed_due timestamptz;
-  rule text;
+  decision record;
 BEGIN
   -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
   -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
-  SELECT i.*, route.taken_at >= i.renewed_at AS has_turn,
+  SELECT i.*, seems_full AS sees_full_server, can_test AS makes_tests,
+         route.taken_at >= i.renewed_at AS has_turn,
          (route.last_entry - route.first_entry >= interval '4 s'
           AND route.clock - route.last_entry <= interval '4 s') IS TRUE AS has_entered
     INTO me
@@ -51,7 +113,7 @@ BEGIN
        WHERE role = session_user AND returned_at BETWEEN moment - interval '1 minute' AND moment)
     SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since, route.jammed_at,
            route.clock + (moment - route.counted_at) AS clock,
-           route.refused_at > moment - interval '10 s' AS is_refused,
+           (route.refused_at > moment - interval '10 s') IS TRUE AS is_refused,
            -- After the restart of a starved server, wrappers come back over minutes. One that went
            -- away together with this one shows that the outage is not over. A wrapper under a CPU
            -- limit is often away for a few seconds, which shows nothing.
@@ -87,64 +149,17 @@ BEGIN
       CONTINUE;
     END IF;
 
-    -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
-    -- estimate serves where no test connection takes that wrapper's route.
-    locked_out := seems_full AND (me.pooled OR NOT can_test)
-                  AND NOT late.has_session AND NOT late.pooled;
-    -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
-    -- failed test starts the time again. So does the turn of a wrapper whose last test has failed,
-    -- because it gets a turn only if no other one reports.
-    locked_out := locked_out
-                  OR (late.jammed_at > greatest(late.renewed_at, late.heard_at)
-                      AND late.jammed_at <= moment
-                      OR me.refusal = 'connection' AND me.has_turn AND me.pooled = late.pooled) IS TRUE;
-    -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
-    heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
-                      CASE WHEN locked_out THEN moment END);
-    IF heard <= late.renewed_at THEN
-      heard := NULL;
-    END IF;
-    -- A failover can lose the last renewals, so readings count only on the server that took them.
-    IF (heard, me.server_started) IS NOT DISTINCT FROM (late.heard_at, late.presumed_on)
-       AND (heard > moment) IS NOT TRUE THEN
-      silent_from := late.heard_clock;
-    ELSE
-      silent_from := NULL;
-    END IF;
-    silent_from := coalesce(silent_from, late.clock - greatest(
-      '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+    decision := @home@.@prefix@_judge_silence(late, me, moment);
 
-    -- If others lost their sessions too, as when a shared NAT gateway restarts, the close says
-    -- nothing about this container.
-    IF late.shared_a_break THEN
-      late.backend := NULL;
-    END IF;
-    -- A restart or a failover closes every session, and so does a break that the witness shared.
-    -- A single worker's successor has no earlier renewals, and counts if it connected at once.
-    closed_from := NULL;
-    IF late.backend IS NOT NULL AND NOT late.has_session AND late.active_at IS NULL
-       AND NOT locked_out AND late.server_started = me.server_started THEN
-      closed_from := coalesce(late.closed_clock, CASE
-        WHEN me.steady_since < greatest(late.renewed_at, me.started_at + interval '5 s') THEN late.clock END);
-    END IF;
-
-    closed_due := moment + @home@.@prefix@_closed_window(late.presume_after) - (late.clock - closed_from);
-    due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
-    -- After a failed test they go on, so that the time counts from the end of the trouble.
-    needs_entry := me.has_turn
-                   AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at) IS TRUE;
-    rule := CASE WHEN can_test AND NOT me.has_entered OR late.is_refused THEN NULL
-                 WHEN closed_due <= moment THEN 'closed'
-                 WHEN due <= moment THEN 'silent' END;
-
-    IF rule IS NOT NULL OR late.presumed_at IS NOT NULL
-       OR (heard, silent_from, closed_from, me.server_started) IS DISTINCT FROM
-          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on)
-       OR late.shared_a_break THEN
+    IF decision.rule IS NOT NULL OR late.presumed_at IS NOT NULL OR late.shared_a_break
+       OR (decision.heard, decision.silent_from, decision.closed_from, me.server_started) IS DISTINCT FROM
+          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on) THEN
       UPDATE @home@.@prefix@_incarnations
-         SET heard_at = heard, heard_clock = silent_from, closed_clock = closed_from,
-             worker_active_at = greatest(worker_active_at, late.active_at), backend = late.backend,
-             presumed_by = rule, presumed_at = CASE WHEN rule IS NOT NULL THEN moment END,
+         SET heard_at = decision.heard, heard_clock = decision.silent_from,
+             closed_clock = decision.closed_from,
+             worker_active_at = greatest(worker_active_at, late.active_at),
+             backend = CASE WHEN NOT late.shared_a_break THEN late.backend END,
+             presumed_by = decision.rule, presumed_at = CASE WHEN decision.rule IS NOT NULL THEN moment END,
              presumed_on = me.server_started, open_sessions = NULL, presumption_used = false
        WHERE id = (SELECT id FROM @home@.@prefix@_incarnations
                     WHERE id = late.id AND ended_at IS NULL
@@ -153,9 +168,10 @@ BEGIN
                       FOR UPDATE SKIP LOCKED);
       CONTINUE WHEN NOT FOUND;
     END IF;
-    IF rule IS NOT NULL THEN
-      due := NULL;
-      needs_entry := false;
+    needs_entry := decision.needs_entry;
+    IF decision.rule IS NULL THEN
+      due := decision.due;
+    ELSE
       NOTIFY ql3_incarnation;
     END IF;
     RETURN NEXT;
@@ -204,6 +220,7 @@ DECLARE
   fate record;
   backend integer;
   next_due timestamptz;
+  is_any_pending boolean := false;
 BEGIN
   needs_entry := false;
   -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
@@ -242,6 +259,7 @@ BEGIN
     IF late.due > statement_timestamp() THEN
       next_due := least(next_due, late.due);
     END IF;
+    is_any_pending := is_any_pending OR late.due IS NOT NULL;
     CONTINUE WHEN late.due IS NOT NULL;
 
     -- A lost host's open transaction would keep the job's lock until the server's keepalive fails,
@@ -278,6 +296,9 @@ BEGIN
     END LOOP;
     PERFORM set_config('role', callers_role, true);
   END LOOP;
+  IF is_any_pending THEN
+    PERFORM @home@.@prefix@_incarnation_evict(tag, tagged.tags, tagged.activity, sessions.seems_full);
+  END IF;
   wait_ms := ceil(date_part('epoch', next_due - clock_timestamp()) * 1000);
 END $$;
 

@@ -1,0 +1,83 @@
+-- The server keeps a lost host's sessions until its keepalive fails, which takes two hours. When the
+-- host's replacement takes the free connections, no test connection succeeds, and nothing is presumed.
+--
+-- An open session does not show that its wrapper could report: a NAT gateway may have dropped it. So
+-- a witness frees the connections, and the usual rules decide. A live wrapper can then get in.
+
+-- The wrappers that have been silent for their whole time, as have their workers, while the caller
+-- cannot connect. is_still_full: terminating the wrapper's own session has not helped.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_crowding(tag text, tags text[], activity timestamptz[])
+RETURNS TABLE (late_tag text, late_session integer, late_addr inet, late_started timestamptz,
+               late_renewed timestamptz, silent_since timestamptz, is_still_full boolean)
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  moment constant timestamptz := statement_timestamp();
+  watching_since timestamptz;
+BEGIN
+  SELECT steady_since INTO watching_since FROM @home@.@prefix@_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND refusal = 'connection';
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  RETURN QUERY
+  SELECT left(i.id, 20) COLLATE "default", i.last_session, i.client_addr, i.started_at, i.renewed_at,
+         moment - i.presume_after, (route.refused_at > i.evicted_at + interval '6 s') IS TRUE
+    FROM @home@.@prefix@_incarnations AS i
+    JOIN @home@.@prefix@_witness_turns AS route USING (role, pooled)
+    LEFT JOIN unnest(tags, activity) AS t (tag, active_at) ON t.tag = left(i.id, 20)
+   WHERE i.role = session_user AND i.ended_at IS NULL AND i.last_session IS NOT NULL
+     AND i.server_started = pg_postmaster_start_time() AND route.refused_at IS NOT NULL
+     -- An outage, or a step of the clock, is no silence.
+     AND greatest(i.renewed_at, i.worker_active_at, t.active_at, least(route.running_since, watching_since))
+         <= least(moment, route.counted_at) - i.presume_after;
+END $$;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_evicted(late_tag text, late_renewed timestamptz)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  UPDATE @home@.@prefix@_incarnations SET evicted_at = coalesce(evicted_at, statement_timestamp())
+   WHERE id = (SELECT id FROM @home@.@prefix@_incarnations
+                WHERE id = late_tag || '/' || session_user::text AND role = session_user
+                  AND renewed_at = late_renewed FOR UPDATE SKIP LOCKED);
+  RETURN FOUND;
+END $$;
+
+-- Part of a witness's turn, with the caller's privileges. The wrapper's session goes first, because a
+-- wrapper simply reconnects. A replacement whose pool is still growing takes that connection too, and
+-- then the worker's sessions follow. A transaction or an advisory lock may be guarding a live job.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_evict(
+  tag text, tags text[], activity timestamptz[], seems_full boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  callers_role constant text := current_setting('role');
+  late record;
+  leftovers integer[];
+  backend integer;
+BEGIN
+  FOR late IN SELECT * FROM @home@.@prefix@_incarnation_crowding(tag, tags, activity) LOOP
+    PERFORM set_config('role', 'none', true);
+    leftovers := ARRAY(
+      SELECT pid FROM pg_stat_activity AS a
+       WHERE usename = session_user AND datname = current_database()
+         AND state = 'idle' AND greatest(backend_start, query_start) <= late.silent_since
+         AND (pid = late.late_session AND backend_start <= late.late_renewed
+              OR late.is_still_full AND seems_full AND application_name = late.late_tag
+                 AND client_addr IS NOT DISTINCT FROM late.late_addr AND backend_start >= late.late_started)
+         AND NOT EXISTS (SELECT FROM pg_locks AS l WHERE l.pid = a.pid AND l.locktype = 'advisory'));
+    PERFORM set_config('role', callers_role, true);
+    CONTINUE WHEN leftovers = '{}';
+    CONTINUE WHEN NOT @home@.@prefix@_incarnation_evicted(late.late_tag, late.late_renewed);
+
+    PERFORM set_config('role', 'none', true);
+    FOREACH backend IN ARRAY leftovers LOOP
+      BEGIN
+        IF pg_terminate_backend(backend) THEN
+          RAISE LOG 'ql3 terminated idle session % of silent worker % to free a connection', backend, late.late_tag;
+        END IF;
+      EXCEPTION WHEN insufficient_privilege THEN
+        NULL;  -- the job waits until a connection is free
+      END;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+  END LOOP;
+END $$;
