@@ -8,6 +8,8 @@ import socket
 import threading
 import time
 
+from relay import Relay
+
 READY = b"Z\x00\x00\x00\x05I"
 
 
@@ -23,7 +25,7 @@ def executes(message):
     return message[:1] == b"Q" or b"E\0\0\0\x09\0\0\0\0\0" in message
 
 
-class Proxy:
+class Proxy(Relay):
     """What it may do: `lose` lets the statement be answered and closes without the answer;
     `swallow` closes before the server sees it; `late` closes too, and the server gets it at
     deliver(); `warn` puts the warning of a cancelled wait for the standbys into the answer;
@@ -35,7 +37,6 @@ class Proxy:
     it listens on a port of the loopback interface, for drivers that know no Unix sockets."""
 
     def __init__(self, stage, tcp=False):
-        self.server = f"{stage.host}/.s.PGSQL.{stage.port}"
         # Sockets have short names; the stage's own folder may be too deep.
         self.host, self.port = stage.host + ".proxy", stage.port
         self.path = None if tcp else f"{self.host}/.s.PGSQL.{stage.port}"
@@ -46,15 +47,10 @@ class Proxy:
         self.orders, self.done, self.held = [], [], []
         self.delay, self.deaf = 0, False
         self.lock = threading.Lock()
-        self.listener = socket.socket(socket.AF_UNIX if self.path else socket.AF_INET)
-        self.listener.bind(self.path or ("127.0.0.1", 0))
-        if not self.path:
-            self.host, self.port = self.listener.getsockname()
-        self.listener.listen(50)
-        threading.Thread(target=self.accept, daemon=True).start()
+        super().__init__(stage, self.path)
 
     def close(self):
-        self.listener.close()
+        super().close()
         if self.path:
             os.unlink(self.path)
             os.rmdir(self.host)
@@ -92,14 +88,6 @@ class Proxy:
         count = len(self.held)
         self.held = []
         return count
-
-    def accept(self):
-        while True:
-            try:
-                client, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.serve, args=(client,), daemon=True).start()
 
     def serve(self, client):
         while self.deaf:

@@ -7,37 +7,29 @@ import socket
 import threading
 import time
 
+from relay import Relay
 
-class SlowLink:
+
+class SlowLink(Relay):
     """Every byte arrives half a round trip after it was sent, however many are in transit.
 
     `round_trips` counts, for each connection, how often the server replied after the client had sent something.
     """
 
     def __init__(self, server, round_trip):
-        self.server, self.latency = f"{server.host}/.s.PGSQL.{server.port}", round_trip / 2
+        self.latency = round_trip / 2
         self.round_trips, self.waiting = collections.Counter(), set()
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.host, self.port = self.listener.getsockname()
-        threading.Thread(target=self.accept, daemon=True).start()
+        super().__init__(server)
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.listener.close()
-
-    def accept(self):
+    def serve(self, client):
         with contextlib.suppress(OSError):
-            while True:
-                client = self.listener.accept()[0]
-                client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                server = socket.socket(socket.AF_UNIX)
-                server.connect(self.server)
-                for source, target in ((client, server), (server, client)):
-                    in_transit = queue.SimpleQueue()
-                    threading.Thread(target=self.receive, args=(source, in_transit, client), daemon=True).start()
-                    threading.Thread(target=self.deliver, args=(target, in_transit), daemon=True).start()
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            server = socket.socket(socket.AF_UNIX)
+            server.connect(self.server)
+            for source, target in ((client, server), (server, client)):
+                in_transit = queue.SimpleQueue()
+                threading.Thread(target=self.receive, args=(source, in_transit, client), daemon=True).start()
+                threading.Thread(target=self.deliver, args=(target, in_transit), daemon=True).start()
 
     def receive(self, source, in_transit, client):
         with contextlib.suppress(OSError):

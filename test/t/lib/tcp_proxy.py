@@ -4,13 +4,14 @@ import ctypes
 import select
 import socket
 import struct
-import threading
 import time
+
+from relay import Relay
 
 ATTACH_FILTER, DETACH_FILTER = 26, 27
 
 
-class TcpProxy:
+class TcpProxy(Relay):
     """`black_hole()`: from now on no packet of the connections there are arrives, in silence.
     `deaf`: nor does one that asks for a new connection. `mute`: what comes is taken and acknowledged,
     and goes nowhere. `refuse`: connections are taken and closed at once. `passes`: so many messages still
@@ -18,26 +19,11 @@ class TcpProxy:
     `rewrite`: a pair of byte strings; the first is replaced by the second. `delay`: seconds added to each request."""
 
     def __init__(self, stage):
-        self.move(stage)
         self.mute = self.refuse = False
         self.passes = self.rewrite = None
         self.delay = self.delayed = 0
         self.accepted, self.clients = 0, []
-        self.listener = socket.create_server(("127.0.0.1", 0), backlog=200)
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, args=(self.listener,), daemon=True).start()
-
-    def listen_at(self, path):
-        """Also accepts connections on this Unix socket."""
-        listener = socket.create_server(path, family=socket.AF_UNIX)
-        threading.Thread(target=self.accept, args=(listener,), daemon=True).start()
-
-    def move(self, stage):
-        """New connections reach this server."""
-        self.server = f"{stage.host}/.s.PGSQL.{stage.port}"
-
-    def close(self):
-        self.listener.close()
+        super().__init__(stage)
 
     @staticmethod
     def drop_all(sock, drop):
@@ -74,18 +60,13 @@ class TcpProxy:
             except OSError:
                 pass
 
-    def accept(self, listener):
-        while True:
-            try:
-                client, _ = listener.accept()
-            except OSError:
-                return
-            self.accepted += 1
-            if self.refuse:
-                client.close()
-                continue
+    def admit(self, client):
+        self.accepted += 1
+        if self.refuse:
+            client.close()
+        else:
             self.clients.append(client)
-            threading.Thread(target=self.serve, args=(client,), daemon=True).start()
+            super().admit(client)
 
     def serve(self, client):
         server = socket.socket(socket.AF_UNIX)
