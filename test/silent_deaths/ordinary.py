@@ -13,7 +13,7 @@ from pathlib import Path
 import psycopg2
 from release import build_cli
 from rig import RENEWED, T, new_server, until
-from rows import ROWS, rotate_password, row
+from rows import ROWS, log_in_through_set_role, rotate_password, row
 from wrapped import PROGRAM, Logged, Session, dsn_of, send
 
 
@@ -153,6 +153,21 @@ def host_lost_in_lock_wait(rig):
 @row()
 def container_killed_in_long_query(rig):
     lost_in_a_statement(rig, "queries", "PgSleep", lambda victim: victim.vanish())
+
+
+@row()
+def replacement_takes_the_free_slots(rig):
+    """The role has one free connection, and the replacement needs two."""
+    log_in_through_set_role(rig.open())
+    victim = rig.cast("sleeps", route=rig.proxy(), options=("--presume-dead", "15s"))
+    victim.pause()
+    used = rig.value("SELECT count(*) FROM pg_stat_activity WHERE usename = %s", rig.login)
+    rig.value(f"ALTER ROLE {rig.login} CONNECTION LIMIT {used + 1}")
+    rig.peers.append(rig.host("peer"))
+    rig.event()
+    rig.promise = None  # the failed test connections start the time again
+    rig.expect_rerun("silent")
+    victim.vanish()
 
 
 def presumed_without_a_requeue(rig, victim):

@@ -131,8 +131,8 @@ class Host(Logged):
 class Rig:
     """With `several`, other workers run before the event. Otherwise the only other one is a successor."""
 
-    def __init__(self, several, mutation=None):
-        self.several, self.mutation = several, mutation
+    def __init__(self, several):
+        self.several = several
         self.name = f"cell_{next(numbers)}"
         self.folder = SCRATCH / self.name
         self.folder.mkdir()
@@ -152,8 +152,6 @@ class Rig:
         self.cleanup.callback(lambda: self.session and self.session.connection.close())
         self.own_route = self.route()
         self.add_queue("jobs", attacher)
-        if self.mutation:
-            self.mutation(self)
         self.supervisor = self.start(Logged([PROGRAM, "supervise", "--recheck", "2s", "--metrics", "127.0.0.1:0"], env={"QL3_DSN": self.admin_dsn()}))
         return self
 
