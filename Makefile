@@ -169,6 +169,20 @@ check-model: deps-world ## every run and mutant of the protocol's models; check-
 check-sources: deps-world pgroot tools releases ## every scenario with every source; check-world has a sample
 	@QL3_SAMPLE=all QL3_LAYER_SECONDS=28800 test/run sources
 
+check-silent-deaths: deps-world pgroot releases ## every event of --presume-dead with real processes, and more random schedules
+	@QL3_SAMPLE=all QL3_STRESS=full test/run silent_deaths virtual_clock
+
+check-mutants: deps-world pgroot ## put each fault of test/mutants into the presets, and expect its test to fail
+	@QL3_MUTANTS=all test/run mutants
+
+ONLY ?= mutants model sanitize portable package matrix silent-deaths sources
+check-release: ## what check-world leaves out; a second run resumes (ONLY="mutants sanitize")
+	+@test/tools/check-release $(ONLY)
+
+BASE ?= HEAD
+check-changed: ## build, and run the tests that concern the files changed since BASE, or FILES (fastest with DEV=quick)
+	+@test/tools/check-changed '$(BASE)' $(FILES)
+
 check-deploy: deps-world pgroot tools ## the setups of docs/2-deploy/platforms.md under systemd, Docker and the kubelet; needs root
 	@test/run deploy
 
@@ -219,8 +233,8 @@ release: ## set the version, test it, and print the remaining steps (VERSION=1.2
 	@test/tools/release '$(VERSION)'
 	+@$(again) $(parallel) pgroot
 	@test/run static regress
-	@printf '%s\n' '' 'The version is now $(VERSION). Review CHANGELOG.md and "git diff HEAD", and then:' '  make check-world check-sanitize check-portable' \
-		'  git add -A && git commit -m "Release $(VERSION)" && git tag -a v$(VERSION) -m "ql3 $(VERSION)"' \
+	@printf '%s\n' '' 'The version is now $(VERSION). Review CHANGELOG.md and "git diff HEAD", and then:' '  git add -A && git commit -m "Release $(VERSION)"' \
+		'  make check-world check-release && git tag -a v$(VERSION) -m "ql3 $(VERSION)"' \
 		'  make dist                       # the archive, for https://manager.pgxn.org' \
 		'  git push --follow-tags'
 
@@ -257,4 +271,5 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
+	check-silent-deaths check-mutants check-release check-changed \
 	check-model check-sources check-deploy check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools releases clean help

@@ -190,7 +190,7 @@ def only(*queues, older=()):
 
 
 def run_cases(*cases):
-    """Runs each case for every preset, in a fresh database."""
+    """Runs each case for every preset, or for those on the command line, in a fresh database."""
     stage = Stage(os.path.basename(sys.argv[0]), "fsync=off", "timezone=UTC")
     stage.ask("ALTER ROLE app LOGIN")
     for case in cases:
@@ -198,6 +198,8 @@ def run_cases(*cases):
             continue
         tap.note(case.__name__)
         for queue, release in getattr(case, "releases", [(queue, queue.kind) for queue in QUEUES]):
+            if sys.argv[1:] and release not in sys.argv[1:]:
+                continue
             if queue.is_real and not os.path.exists(f"{ROOT}/build/queues/{release}/worker"):
                 tap.ok(True, f"{release} # SKIP not installed; run make tools")
                 continue
