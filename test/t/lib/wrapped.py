@@ -17,6 +17,7 @@ import tap
 from pooler import Pooler
 
 PROGRAM = os.environ.get("QL3_BIN", f"{tap.ROOT}/build/bin/ql3")
+PRESETS = os.environ.get("QL3_TEST_PRESETS", f"{tap.ROOT}/queues")
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.startswith("PG") and name not in ("QL3_DSN", "DATABASE_URL")}
 SCRATCH = Path(tempfile.mkdtemp(prefix="ql3."))
@@ -143,7 +144,7 @@ class Session:
 
 
 def incarnation_sql(name="incarnation", schema="public"):
-    text = Path(f"{tap.ROOT}/queues/common/{name}.sql").read_text(encoding="ascii")
+    text = Path(f"{PRESETS}/common/{name}.sql").read_text(encoding="ascii")
     return text.replace("@source@", "@schema@.jobs").replace("@schema@", schema).replace("@prefix@", "ql3")
 
 
