@@ -46,7 +46,7 @@ struct attempt_facts {
   fact writer;
   fact judged;
   fact overridden;
-  bool released = false;      // not sent, and the item is free
+  bool released = false;      // not sent, or so an operator asserts: the item is free
   bool contradicted = false;  // released, yet its token said later that it had called
   bool permitted = false;
   bool own_lineage = true;  // written by the database that answers now
@@ -98,9 +98,32 @@ constexpr stored put_fact(fact& place, outcome value) noexcept {
 
 enum class settle_answer : unsigned char { recorded, concluded };
 
+constexpr bool reported_no_success(const attempt_facts& of) noexcept {
+  return of.writer == fact(outcome::failed) || of.writer == fact(outcome::unknown);
+}
+
+// Every other release needs a caller that was silent or reported not_sent.
+constexpr bool is_released_by_operator(const attempt_facts& of) noexcept {
+  return of.released && reported_no_success(of);
+}
+
+// Only a success refutes the operator's assertion. It replaces even `failed`, because the action
+// may now run twice.
+constexpr settle_answer settle_after_release(attempt_facts& of, outcome value) noexcept {
+  if (value != outcome::succeeded) {
+    return put_fact(of.writer, value) == stored::refused ? settle_answer::concluded
+                                                         : settle_answer::recorded;
+  }
+  of.writer = value;
+  of.released = false;
+  of.contradicted = true;
+  return is_definite(of.overridden) ? settle_answer::concluded : settle_answer::recorded;
+}
+
 // A settle of the exact token. `permit_matches`: it named the id of the permit that was given.
 constexpr settle_answer settle_attempt(attempt_facts& of, outcome value,
                                        bool permit_matches) noexcept {
+  if (is_released_by_operator(of)) return settle_after_release(of, value);
   if (of.released) {
     if (value == outcome::not_sent) {
       return put_fact(of.writer, value) == stored::refused ? settle_answer::concluded
@@ -151,6 +174,25 @@ constexpr bool judge_attempt(attempt_facts& of, outcome value, bool due) noexcep
 constexpr bool override_attempt(attempt_facts& of, outcome value) noexcept {
   if (of.released) return false;
   return put_fact(of.overridden, value) != stored::refused;
+}
+
+enum class release_answer : unsigned char { released, succeeded, conflict, silent, stale };
+
+inline constexpr std::string_view release_answer_words[] = {"released", "succeeded", "conflict",
+                                                            "silent", "stale"};
+
+// An operator's assertion that the attempt had no effect. `has_rival`: the item has another attempt
+// that is not released.
+constexpr release_answer release_attempt(attempt_facts& of, bool has_rival) noexcept {
+  if (of.released) return release_answer::released;
+  for (const fact& each : {of.overridden, of.writer, of.judged}) {
+    if (each == fact(outcome::succeeded)) return release_answer::succeeded;
+  }
+  if (has_rival || of.contradicted) return release_answer::conflict;
+  // A caller on a paused machine still holds its permit, whatever the provider shows now.
+  if (!reported_no_success(of)) return release_answer::silent;
+  of.released = true;
+  return release_answer::released;
 }
 
 // May the permit be given? All of it under the item's lock; durability is proved besides.

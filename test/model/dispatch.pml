@@ -1,10 +1,11 @@
-/* Dispatch of ONE (request, item) on one server: claim, permit, call, settle, not_sent, judgement, override, prune.
+/* Dispatch of ONE (request, item) on one server: claim, permit, call, settle, not_sent, judgement, override, release, prune.
  *
  * An attempt is named by its token, so a[t] is the row of token t. A frame is one invocation of a writer; frame 3 is a
  * twin of frame 1 with the same token (a fork, a process that was copied) and a permit id of its own. A claim is two
  * steps, because it may run in a block of the caller: the answer first, COMMIT or rollback later, the item's lock held
  * between. Every other call is one step under that lock. Answers get lost, writers die anywhere, a message may run when
- * its sender has long given up, and again, as often as DUPS says. Recovery may judge at any time and may lie.
+ * its sender has long given up, and again, as often as DUPS says. Recovery may judge at any time and may lie. Any claim may
+ * find the other attempt overdue. With RELEASE, a call may have no effect, and the operator releases instead of overriding.
  */
 #ifndef DUPS
 #define DUPS 1
@@ -18,7 +19,8 @@ typedef Attempt { bool is, released, contradicted; byte permit; mtype writer, ju
 Attempt a[TOKENS + 1];
 byte lock;                      /* of the item */
 
-byte calls;                     /* ghost: calls that went out */
+byte calls;                     /* ghost: calls that took effect */
+byte asserted;                  /* ghost: tokens that the operator released */
 byte trues;                     /* ghost: tokens whose permission was given */
 byte may_call;                  /* ghost: frames that hold a permission and have not given it up */
 byte called;                    /* ghost: tokens that called */
@@ -66,20 +68,40 @@ bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, kn
 #define JUDGED_NOT_SENT(t) (a[t].permit == 0 && a[t].writer == NONE)
 #endif
 
+#ifdef M_CLAIM_FREES            /* a claim frees an overdue attempt that has a permit */
+#define ABANDONED(t) (!FACTS(t))
+#else
+#define ABANDONED(t) (!FACTS(t) && a[t].permit == 0)
+#endif
+#ifdef M_FREED_PERMIT           /* a permit does not notice that its attempt was freed */
+#define PERMITTABLE(t) (a[t].is && a[t].writer == NONE)
+#else
+#define PERMITTABLE(t) OWN_CLAIMED(t)
+#endif
+#define NO_SUCCESS(t) (a[t].writer == FAILED || a[t].writer == UNKNOWN)
+#if defined(M_RELEASE_SILENT)   /* the operator may release an attempt whose caller is silent */
+#define RELEASABLE(t) (a[t].writer != SUCCEEDED)
+#elif defined(M_RELEASE_SUCCESS) /* or one whose success is stored */
+#define RELEASABLE(t) (a[t].writer != NONE)
+#else
+#define RELEASABLE(t) NO_SUCCESS(t)
+#endif
+
 /* What a claim would answer. The first that holds. */
-#define MAY_INSERT(t) (!(a[t].is && !(a[t].released && BACK(t))) && !STANDS(OTHER(t)))
+#define MAY_INSERT(t) (!(a[t].is && !(a[t].released && BACK(t))) && (!STANDS(OTHER(t)) || ABANDONED(OTHER(t))))
 #define OWN_CLAIMED(t) (STANDS(t) && !FACTS(t))
 /* A writer that does not know what came of its call leaves the attempt open. */
 #define OPEN(t) (STANDS(t) && !DEFINITE(a[t].writer) && a[t].judged == NONE && a[t].overridden == NONE)
 
 inline insert_attempt(t) {
-  /* Promise: nothing makes unknown sendable. */
-  assert(unknown_closed || !(was_unknown & BIT(OTHER(t))));
+  /* Promise: only the operator makes unknown sendable. */
+  assert(unknown_closed || !(was_unknown & ~asserted & BIT(OTHER(t))));
   /* Promise: an item is free again only when nothing was sent and nothing can be. */
   assert(only_unsent_frees || !(called & BIT(OTHER(t))));
   assert(only_unsent_frees || !(may_call & (OTHER(t) == 1 -> BIT(1) | BIT(3) : BIT(2))));
   /* Promise: a token that was given up never comes back, so a late duplicate is harmless. */
   assert(released_stays || !(gave_up & BIT(t)));
+  if :: STANDS(OTHER(t)) -> a[OTHER(t)].released = true; a[OTHER(t)].judged = NOT_SENT :: else fi;
   a[t].is = true; a[t].released = false; a[t].permit = 0; a[t].writer = NONE; a[t].judged = NONE; a[t].overridden = NONE
 }
 
@@ -160,17 +182,23 @@ claim:                          /* a lost answer, or a lost COMMIT, is a repeat 
 #ifdef M_NO_TOKEN               /* whoever asks gets the permission of the attempt that stands */
   :: atomic { lock == 0 && STANDS(OTHER(t)) && OWN_CLAIMED(OTHER(t)) && UNPERMITTED(OTHER(t)) -> give_permit(OTHER(t), p) } goto call
 #endif
-  :: atomic { lock == 0 && OWN_CLAIMED(t) && UNPERMITTED(t) -> give_permit(t, p); may_call = may_call | BIT(p);
+  :: atomic { lock == 0 && PERMITTABLE(t) && UNPERMITTED(t) -> give_permit(t, p); may_call = may_call | BIT(p);
        printf("MSC: frame %d is permitted\n", p) }
 #ifdef M_IN_BLOCK               /* the permit may run in a block, which is rolled back after its answer */
      if :: atomic { a[t].permit = 0; printf("MSC: the permit of frame %d is rolled back\n", p) } :: skip fi;
 #endif
      if
      :: goto call
+#ifdef RELEASE
+     :: atomic { may_call = may_call & ~BIT(p) } goto no_effect
+#endif
      :: atomic { may_call = may_call & ~BIT(p) } goto give_up     /* the answer was lost, or cut: given up for good */
      :: atomic { may_call = may_call & ~BIT(p) } goto over        /* killed */
      fi
   :: goto give_up               /* no answer: the message may still be under way */
+#ifdef RELEASE
+  :: goto no_effect             /* the same, but it reports that as an outcome */
+#endif
   fi;
 
 give_up:                        /* repeated until answered; whoever has sent it never calls */
@@ -181,6 +209,13 @@ give_up:                        /* repeated until answered; whoever has sent it 
   a[t].permit == p && (trues & BIT(t)) -> goto call;
 #endif
   goto over;
+
+#ifdef RELEASE
+no_effect:
+  if :: out = FAILED :: out = UNKNOWN; sent_unknown = sent_unknown | BIT(t) fi;
+  atomic { lock == 0 -> settle_outcome(t, out, ans); printf("MSC: frame %d had no effect, and settles %e\n", p, out) }
+  goto over;
+#endif
 
 call:
   atomic { calls++; called = called | BIT(t); may_call = may_call & ~BIT(p); printf("MSC: frame %d CALLS\n", p);
@@ -260,6 +295,14 @@ proctype Operator() {
 #endif
 }
 
+/* It has checked the provider, and is mistaken only where a stored success can correct it. */
+proctype Releaser() {
+  byte t;
+  atomic { select (t : 1 .. 2);
+    lock == 0 && STANDS(t) && RELEASABLE(t) && (!(called & BIT(t)) || a[t].writer == SUCCEEDED) ->
+    a[t].released = true; asserted = asserted | BIT(t); printf("MSC: the operator releases token %d\n", t) }
+}
+
 init {
   atomic {
     byte i;
@@ -269,6 +312,11 @@ init {
 #ifdef TWIN
     run Frame(3);
 #endif
-    run Network(); run Recovery(); run Operator()
+    run Network(); run Recovery();
+#ifdef RELEASE
+    run Releaser()
+#else
+    run Operator()
+#endif
   }
 }

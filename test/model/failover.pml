@@ -60,6 +60,11 @@ bit one_call, known_outcome;
 #else
 #define FREES(s, t) (db[s].a[t].home == (s))
 #endif
+#ifdef M_OLD_ABANDONED      /* a claim frees an attempt of an earlier lineage */
+#define ABANDONED(s, t) (CLAIMED(s, t) && db[s].a[t].permit == 0)
+#else
+#define ABANDONED(s, t) (CLAIMED(s, t) && db[s].a[t].permit == 0 && db[s].a[t].home == (s))
+#endif
 /* The permit proves that the claim is on the standby. */
 #if defined(SYNC) && !defined(M_NO_PROOF)
 #define PROVEN(s, t) ((s) == 1 || (!promoted && db[1].a[t].is))
@@ -98,6 +103,9 @@ proctype Frame(byte p) {
     :: SERVES(s) && CLAIMED(s, t) -> skip
     :: SERVES(s) && !db[s].a[t].is && !STANDS(s, OTHER(t)) && !db[s].recorded && !HALTED(s) ->
        db[s].a[t].is = true; db[s].a[t].home = s; commit(s); printf("MSC: frame %d claims on %d\n", p, s)
+    :: SERVES(s) && !db[s].a[t].is && ABANDONED(s, OTHER(t)) && !db[s].recorded && !HALTED(s) ->
+       db[s].a[OTHER(t)].released = true; db[s].a[OTHER(t)].judged = NOT_SENT;
+       db[s].a[t].is = true; db[s].a[t].home = s; commit(s); printf("MSC: frame %d frees the item and claims on %d\n", p, s)
     :: else -> goto over                      /* halted, foreign, concluded, gone */
     fi
   }

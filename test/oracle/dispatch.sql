@@ -13,6 +13,8 @@ CREATE FUNCTION oracle.own(it text, t uuid) RETURNS oracle.attempt LANGUAGE sql 
   SELECT a FROM oracle.attempt AS a WHERE a.item = it AND a.token = t $$;
 CREATE FUNCTION oracle.standing(it text) RETURNS oracle.attempt LANGUAGE sql AS $$
   SELECT a FROM oracle.attempt AS a WHERE a.item = it AND NOT a.released ORDER BY a.n LIMIT 1 $$;
+CREATE FUNCTION oracle.has_rivals(it text) RETURNS boolean LANGUAGE sql AS $$
+  SELECT count(*) > 1 FROM oracle.attempt AS a WHERE a.item = it AND NOT a.released $$;
 CREATE FUNCTION oracle.other_identity(it text, act text, arg jsonb) RETURNS boolean LANGUAGE sql AS $$
   SELECT coalesce((SELECT (a.action, a.args) IS DISTINCT FROM (act, arg) FROM oracle.attempt AS a
                     WHERE a.item = it AND a.action IS NOT NULL ORDER BY a.n LIMIT 1), false) $$;
@@ -30,8 +32,9 @@ BEGIN
   IF mine.n IS NOT NULL THEN other := mine; END IF;
   -- Nobody is at it any more, and it may have happened.
   IF other.w IS NOT NULL OR (other.overdue AND other.permit IS NOT NULL) THEN RETURN 'unknown'; END IF;
-  IF other.n IS NOT NULL THEN RETURN 'foreign'; END IF;
+  IF mine.n IS NOT NULL OR NOT other.overdue OR oracle.has_rivals(it) THEN RETURN 'foreign'; END IF;
   IF EXISTS (SELECT FROM oracle.halts) THEN RETURN 'halted'; END IF;
+  UPDATE oracle.attempt SET j = 'not_sent', released = true WHERE n = other.n;  -- abandoned before its permit
   INSERT INTO oracle.attempt (item, token, writer, action, args) VALUES (it, t, wr, act, arg);
   RETURN 'recorded';
 END $$;
@@ -60,6 +63,11 @@ END $$;
 CREATE FUNCTION oracle.say(mine oracle.attempt, word text, p uuid) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE definite boolean := mine.w IS NOT NULL AND mine.w <> 'unknown'; fresh boolean := num_nonnulls(mine.w, mine.j, mine.o) = 0;
 BEGIN
+  IF mine.released AND mine.w IN ('failed', 'unknown') THEN              -- an operator released it
+    IF mine.w = 'failed' AND word IN ('unknown', 'not_sent') THEN RETURN 'concluded'; END IF;
+    UPDATE oracle.attempt SET w = word, released = word <> 'succeeded', contradicted = word = 'succeeded' WHERE n = mine.n;
+    RETURN CASE WHEN word = 'succeeded' AND mine.o <> 'unknown' THEN 'concluded' ELSE 'recorded' END;
+  END IF;
   IF definite AND mine.w <> word THEN RETURN 'concluded'; END IF;       -- it said something else before
   IF mine.released AND word = 'unknown' THEN RETURN 'concluded'; END IF;
   UPDATE oracle.attempt SET w = word WHERE n = mine.n;
@@ -114,6 +122,17 @@ BEGIN
   IF a.n IS NULL OR oracle.state(a) <> expected OR a.released OR (coalesce(a.o, 'unknown') <> 'unknown' AND a.o <> word) THEN RETURN 'stale'; END IF;
   UPDATE oracle.attempt SET o = word WHERE n = a.n;
   RETURN 'recorded';
+END $$;
+
+CREATE FUNCTION oracle.release(it text, t uuid) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE a oracle.attempt := oracle.own(it, t);
+BEGIN
+  IF a.released THEN RETURN 'released'; END IF;
+  IF 'succeeded' IN (a.w, a.j, a.o) THEN RETURN 'succeeded'; END IF;
+  IF a.contradicted OR oracle.has_rivals(it) THEN RETURN 'conflict'; END IF;
+  IF a.w IS NULL OR a.w = 'not_sent' THEN RETURN 'silent'; END IF;
+  UPDATE oracle.attempt SET released = true WHERE n = a.n;
+  RETURN 'released';
 END $$;
 
 CREATE FUNCTION oracle.record(it text, act text, arg jsonb, word text) RETURNS text LANGUAGE plpgsql AS $$

@@ -22,7 +22,7 @@ std::optional<std::string_view> finished_detail(dispatch_state state) {
     case dispatch_state::succeeded:
       return "it succeeded before, so nothing was run now; use a new request uid only for a new operation";
     case dispatch_state::failed:
-      return "it failed before, and nothing was run now; to try again, use a new request uid";
+      return "it failed before, and nothing was run now; to try again, use a new request uid or ql3 release-dispatch";
     case dispatch_state::not_sent:
       return "it was not sent, and nothing was run now; to try again, use a new request uid";
     default: return std::nullopt;
@@ -75,6 +75,18 @@ std::string_view stored_outcome(const std::optional<attempt_row>& stored) {
   return is_unknown(*stored) ? "unknown" : "none yet";
 }
 
+// A caller that is killed between its claim and its permit has sent nothing, and a deployment without a supervisor has
+// only the next claim to notice that. Returns the attempt as a supervisor would release it.
+std::optional<attempt_row> released_if_abandoned(const item_name& name, attempt_row row) {
+  instant const clock = clock_now();
+  if (!judge_attempt(row.facts, outcome::not_sent, row.observe_at <= clock)) return std::nullopt;
+  // The permit of an earlier lineage may be among the commits that a failover lost.
+  if (count_unreleased(name) != 1 || writing_lineage().row != row.lineage) return std::nullopt;
+  row.concluded_at = clock;
+  row.detail = "abandoned before its permit, and freed by the next claim";
+  return row;
+}
+
 // The verdicts in the documented order; the first that holds is the answer. REQUIRES: the
 // item's lock.
 claim_verdict claim_item(const dispatch_request& request) {
@@ -93,11 +105,14 @@ claim_verdict claim_item(const dispatch_request& request) {
       return {"concluded", done, detail};
     return {"unknown", done, kept_view(unknown_detail(*done))};
   }
+  std::optional<attempt_row> abandoned;
   if (std::optional<attempt_row> const present = own ? own : unreleased_attempt(request.name)) {
     if (is_own(*present, request)) return {"recorded", present, {}};
+    if (!own) abandoned = released_if_abandoned(request.name, *present);
     if (is_unknown(*present)) return {"unknown", present, kept_view(unknown_detail(*present))};
-    return {"foreign", present,
-            kept_view(explained("another attempt has this item, and may still run", *present, " shows its state"))};
+    if (!abandoned)
+      return {"foreign", present,
+              kept_view(explained("another attempt has this item, and may still run", *present, " shows its state"))};
   }
   live_lineage const live = writing_lineage();
   if (std::optional<halt_reason> const why = halted(live)) {
@@ -105,6 +120,7 @@ claim_verdict claim_item(const dispatch_request& request) {
     detail << why->message << ". " << why->hint;
     return {"halted", {}, kept_view(detail)};
   }
+  if (abandoned) update_attempt(request.name, *abandoned);
   new_attempt fresh{};
   fresh.name = request.name;
   fresh.what = request.what;

@@ -1,4 +1,4 @@
-// ql3_dispatch_observe, ql3_dispatch_override and ql3_dispatch_record.
+// ql3_dispatch_observe, ql3_dispatch_override, ql3_dispatch_release and ql3_dispatch_record.
 #include "pg/dispatch/attempts.hpp"
 #include "pg/dispatch/durability.hpp"
 #include "pg/dispatch/lineage.hpp"
@@ -89,6 +89,34 @@ Datum dispatch_override(FunctionCallInfo fcinfo) {
   return text_datum(std::string_view(recorded ? "recorded" : "stale"));
 }
 
+// It takes an attempt instead of an item, so that a repeat cannot free a later attempt that the operator has not
+// checked.
+Datum dispatch_release(FunctionCallInfo fcinfo) {
+  require_writable("ql3_dispatch_release");
+  require_read_committed("ql3_dispatch_release");
+  arguments const given(fcinfo);
+  uuid_value const attempt = given.uuid(0, "attempt");
+  std::string_view const reason = given.reason(1);
+  release_answer const result = in_session([&] {
+    require_kind(operators, dispatch_kind);
+    std::optional<item_name> const name = item_of_attempt(attempt);
+    if (!name) return release_answer::stale;
+    return step_of_item("ql3_dispatch_release", *name, [&] {
+      std::optional<attempt_row> row = attempt_by_id(attempt);
+      if (!row || row->is_tombstone) return release_answer::stale;
+      dispatch_state const before = state_of(row->facts);
+      release_answer const answer = release_attempt(row->facts, count_unreleased(*name) > 1);
+      if (state_of(row->facts) == before) return answer;
+      row->concluded_at = clock_now();
+      update_attempt(*name, *row);
+      audit({"release_dispatch", dispatch_kind, uuid_text(attempt), reason, state_json(before),
+             state_json(dispatch_state::released)});
+      return answer;
+    });
+  });
+  return text_datum(ql3::word_of(release_answer_words, result));
+}
+
 Datum dispatch_record(FunctionCallInfo fcinfo) {
   require_writable("ql3_dispatch_record");
   arguments const given(fcinfo);
@@ -131,4 +159,5 @@ Datum dispatch_record(FunctionCallInfo fcinfo) {
 
 QL3_FUNCTION(ql3_dispatch_observe, ql3::pg::dispatch_observe)
 QL3_FUNCTION(ql3_dispatch_override, ql3::pg::dispatch_override)
+QL3_FUNCTION(ql3_dispatch_release, ql3::pg::dispatch_release)
 QL3_FUNCTION(ql3_dispatch_record, ql3::pg::dispatch_record)

@@ -70,11 +70,22 @@ struct settle_words {
   std::optional<token> permit;
 };
 
+// A failover can lose the permit of an earlier lineage, so only this lineage's attempts show a caller's mistake.
+void warn_if_unpermitted(const attempt_facts& facts) {
+  if (facts.writer != fact(outcome::succeeded) || facts.permitted || !facts.own_lineage) return;
+  warn(sqlstate::not_in_prerequisite_state, "the action succeeded without a permit, so it can run more than once",
+       "Call ql3_dispatch_permit before the action, on a connection outside the application's transaction. A rollback "
+       "erases a claim and an outcome that were stored inside it.");
+}
+
 std::string_view settle_own(const item_name& name, attempt_row& own, const settle_words& how) {
   live_lineage const live = read_live_lineage();
   own.facts.own_lineage = live.row && *live.row == own.lineage;
   bool const permit_matches = how.permit && same_digest(own.permit_digest, how.permit->digest);
+  fact const before = own.facts.writer;
   settle_answer const answer = settle_attempt(own.facts, how.value, permit_matches);
+  if (own.facts.writer != before) warn_if_unpermitted(own.facts);
+  else if (is_released_by_operator(own.facts)) return word_of(answer);
   if (how.detail && answer == settle_answer::recorded) own.detail = how.detail;
   // Its writer does not know what came of the call: recovery may look at once.
   if (state_of(own.facts) == dispatch_state::claimed) own.observe_at = std::min(own.observe_at, clock_now());

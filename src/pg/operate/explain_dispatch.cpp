@@ -65,9 +65,7 @@ void say_claimed(explanation& to, const attempt& of, long_text& text) {
   text.time(row.observe_at) << " ";
   text.from_now(row.observe_at, to.clock());
   if (overdue)
-    text << (row.permit_digest != nullptr || !row.facts.own_lineage
-                 ? look_outside
-                 : "; a supervisor with a dispatch probe frees the item");
+    text << (row.permit_digest != nullptr || !row.facts.own_lineage ? look_outside : "; the next claim frees the item");
 }
 
 void say_state(explanation& to, const attempt& of) {
@@ -84,7 +82,9 @@ void say_state(explanation& to, const attempt& of) {
       break;
     case dispatch_state::not_sent: text << "closed, not sent; the item cannot be used again"; break;
     case dispatch_state::released:
-      text << "released: nothing was called and the item is free; to retry, claim it with a new token";
+      text << (is_released_by_operator(of.row.facts) ? "released: an operator asserted that it had no effect,"
+                                                     : "released: nothing was called")
+           << " and the item is free; to retry, claim it with a new token";
       break;
   }
   if (of.st() == dispatch_state::unknown) text << "; check the external system before you use a new request uid";

@@ -107,8 +107,9 @@ void require_statement_of_its_own(FunctionCallInfo fcinfo, const char* what) {
   if (IsTransactionBlock() || IsSubTransaction())
     throw error(sqlstate::active_sql_transaction,
                 (message_text<128>() << what << "() cannot run inside a transaction block").view(),
-                "Commit first, then call it in autocommit: psycopg2 conn.autocommit = True, JDBC "
-                "setAutoCommit(true).");
+                "Do not omit the permit: a rollback would then repeat the action. Run the claim, the permit and the "
+                "outcome on a separate connection in autocommit mode (psycopg: autocommit = True; JDBC: "
+                "setAutoCommit(true); Spring: Propagation.NOT_SUPPORTED and a separate pool).");
   if (!call([&] { return is_whole_statement(fcinfo, what); }))
     throw error(sqlstate::active_sql_transaction,
                 (message_text<128>() << what << "() must be called as a separate statement").view(),

@@ -22,6 +22,10 @@ step a_begin { BEGIN; }
 step a_claim { SELECT claim('new', 11); }
 step a_not_sent { SELECT settle(1, 'not_sent'); }
 step a_settle { SELECT settle(1, 'failed'); }
+step a_claim_old { SELECT claim('old', 14); }
+step a_unknown { SELECT settle(1, 'unknown'); }
+step a_succeeded { SELECT settle(1, 'succeeded'); }
+step a_permit_new { SELECT ql3.ql3_dispatch_permit('q', 'old', 'w', tok(14), tok(91)); }
 step a_commit { COMMIT; }
 step a_rollback { ROLLBACK; }
 
@@ -44,6 +48,8 @@ session o
 step o_begin { BEGIN; }
 step o_override { SELECT ql3.ql3_dispatch_override(attempt()::uuid, 'claimed', 'failed', 'known'); }
 step o_halt { SELECT ql3.ql3_halt_dispatch('stop') IS NOT NULL AS halted; }
+step o_release { SELECT ql3.ql3_dispatch_release(attempt()::uuid, 'checked'); }
+step o_overdue { UPDATE ql3.dispatches SET observe_at = clock_timestamp() - interval '1 s'; }
 step o_commit { COMMIT; }
 step o_rollback { ROLLBACK; }
 
@@ -67,5 +73,15 @@ permutation a_begin a_not_sent b_claim_old a_commit b_look
 permutation r_begin r_succeeded b_settle r_commit b_look
 permutation a_begin a_settle r_succeeded a_commit b_look
 permutation a_begin a_settle r_succeeded a_rollback b_look b_settle b_look
+# A permit beside the claim that frees its attempt: exactly one of the two tokens is permitted.
+permutation a_begin a_claim_old b_permit a_commit a_permit_new
+permutation a_begin a_claim_old b_permit a_rollback o_overdue a_claim_old a_permit_new
+permutation a_begin a_claim_old b_claim_old a_commit
+# A delayed permit beside an operator's release, and a release after the permit of a silent caller.
+permutation a_unknown o_begin o_release b_permit o_commit a_claim_old a_permit_new
+permutation b_permit o_overdue o_release a_claim_old a_permit_new
+# A success beside a release, in both orders: no second permit.
+permutation b_permit a_unknown a_begin a_succeeded o_release a_commit a_claim_old a_permit_new
+permutation b_permit a_unknown o_begin o_release a_succeeded o_commit b_look a_claim_old a_permit_new
 # A halt counts from its commit.
 permutation o_begin o_halt b_look o_commit b_permit b_claim b_look

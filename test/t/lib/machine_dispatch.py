@@ -108,7 +108,11 @@ class Dispatch:
             self.blame("open_only", f"{item}: judged not_sent although {old['writer']} is permitted")
         said = [c.row for c in tx.of("judgements", "INSERT")
                 if c.row["kind"] == "dispatch" and c.row["id"] == new["attempt"] and c.row["result"] == "concluded"]
-        if [v["verdict"] for v in said] != [verdict]:
+        successors = [c.row for c in tx.of("dispatches", "INSERT") if (c.row["request_uid"], c.row["item"]) == item]
+        if verdict == "not_sent" and successors and not said:
+            if moment(successors[0]["claimed_at"]) < moment(old["observe_at"]):
+                self.blame("open_only", f"{item}: freed by a claim before it was overdue")
+        elif [v["verdict"] for v in said] != [verdict]:
             self.blame("fenced_judgement", f"{item}: {new['attempt']} judged {verdict}, history says {said}")
         elif moment(said[0]["judged_at"]) < moment(old["observe_at"]):
             self.blame("open_only", f"{item}: judged before it was overdue")
