@@ -156,7 +156,9 @@ void print_status_text(const Seen& seen, const findings::Report& report, const s
   fmt::print("{} (server: {})\n", report.headline(),
              seen.writable ? "primary" : "standby or read-only, may lag");
   if (!overview.kinds.empty()) findings::print_counts(overview);
-  if (seen.unattached) {
+  if (overview.is_dispatch_only) {
+    fmt::print("dispatches were checked; no source of your own is attached\n");
+  } else if (seen.unattached) {
     fmt::print("no source of your own is attached\n");
   } else if (seen.sources && seen.kinds.empty() && overview.notes.empty() &&
              !has_unmirrored_jobs(overview)) {
@@ -196,10 +198,10 @@ int status(const StatusOptions& given) {
       findings::Examiner(*oncall::queue_facts(),
                          {.max_wait = given.max_wait, .max_age = given.max_age, .oldest_jobs = 3})
           .examine(&reading);
-  // The check that --max-wait asks for must not pass unseen.
+  // What --check or --max-wait asks for must not pass unseen.
   for (findings::Finding& each : report.findings) {
-    if (given.max_wait && each.check == "unreadable" && !each.kind.empty())
-      each.is_advisory = false;
+    const bool is_asked_for = each.kind == "dispatch" ? given.check : given.max_wait.has_value();
+    if (is_asked_for && each.check == "unreadable" && !each.kind.empty()) each.is_advisory = false;
   }
   const LiveJobs live = options.json ? oldest_live_jobs(reading, report.overview) : LiveJobs();
   try {
@@ -207,7 +209,7 @@ int status(const StatusOptions& given) {
     seen.sources = true;
   } catch (const StoreError& error) {
     seen.unattached = error.code() == StoreCode::not_possible;
-    if ((error.code() != StoreCode::denied && !seen.unattached) || !seen.views) throw;
+    if (!seen.unattached && (error.code() != StoreCode::denied || !seen.views)) throw;
     seen.writable = is_writable(reading);
   }
   if (options.json) {

@@ -40,11 +40,9 @@ std::string next_of_job(const nlohmann::ordered_json& row, const std::string& ds
 }
 
 std::string next_of_dispatch(const nlohmann::ordered_json& row, const std::string& dsn) {
-  const std::string standing = row["standing"];
-  const std::string explain = explained("dispatch", row["one_of_them"], dsn);
-  if (standing == "claimed") return {};
-  if (standing == "in flight") return "is its ql3 dispatch gone? " + explain;
-  return "check outside ql3 whether it happened, then record what you found: " + explain;
+  // The overdue ones are among the findings.
+  if (row["standing"] != "in flight") return {};
+  return "is its ql3 dispatch gone? " + explained("dispatch", row["one_of_them"], dsn);
 }
 
 std::string next_of_halt(const nlohmann::ordered_json&, const std::string& dsn) {
@@ -120,6 +118,12 @@ const Query queries[] = {
      " GROUP BY standing ORDER BY standing = 'in flight', standing",
      {"standing", "attempts", "oldest_age", "one_of_them"},
      next_of_dispatch},
+    {"silent_dispatches",
+     "oldest permits without an outcome",
+     "SELECT request_uid, item, action, attempt FROM ql3.dispatches_open"
+     " WHERE standing IN ('overdue', 'unknown') AND permitted AND writer_outcome IS NULL"
+     " ORDER BY claimed_at LIMIT 100",
+     {"request", "item", "action", "attempt"}},
     {"halted",
      "DISPATCH IS HALTED",
      "SELECT cause,"

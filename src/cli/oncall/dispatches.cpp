@@ -24,7 +24,9 @@ std::string meaning_of_standing(const std::string& standing) {
   if (standing == "overdue") return "the caller reported no definite outcome in time";
   if (standing == "unknown") return "a check could not tell whether the action happened";
   if (standing == "conflict") return "its outcomes disagree, or it may have run twice";
-  if (standing == "released") return "it was never sent";
+  if (standing == "released") return "it had no effect, so the same key can be sent again";
+  if (standing == "failed" || standing == "not_sent")
+    return "it had no effect, and a retry with the same key sends nothing";
   return "no action is needed";
 }
 
@@ -37,15 +39,25 @@ std::string summary_of(const Attempt& attempt) {
 }
 
 std::vector<Suggestion> suggestions_for(const Attempt& attempt) {
-  if (!attempt.is_undecided()) return {};
   const auto record = [&](const std::string& finding, const char* outcome) {
     return Suggestion{"If the external system shows that it " + finding,
                       "override",
                       {attempt.uuid, outcome},
                       {"--state", attempt.standing, "--reason", "checked the external system"}};
   };
-  return {record("succeeded", "succeeded"), record("failed", "failed"),
-          record("was never sent", "not_sent")};
+  std::vector<Suggestion> all;
+  if (attempt.is_undecided()) {
+    all = {record("succeeded", "succeeded"), record("failed", "failed"),
+           record("was never sent", "not_sent")};
+  }
+  if (attempt.reported_no_success() && attempt.state != "released" &&
+      attempt.state != "succeeded" && attempt.standing != "conflict") {
+    all.push_back({"If it had no effect, and a retry should send it",
+                   "release-dispatch",
+                   {attempt.request, attempt.item},
+                   {"--reason", "checked the external system"}});
+  }
+  return all;
 }
 
 }  // namespace ql3::cli::oncall

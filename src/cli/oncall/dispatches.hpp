@@ -23,6 +23,9 @@ struct Attempt {
   bool is_undecided() const {
     return state == "claimed" || state == "unknown" || standing == "conflict";
   }
+  bool reported_no_success() const {
+    return caller_outcome == "failed" || caller_outcome == "unknown";
+  }
 };
 
 // `search` is an attempt's UUID or a request uid.
@@ -31,6 +34,9 @@ std::vector<Attempt> find_attempts(Connection& connection, const std::string& se
 std::string meaning_of_standing(const std::string& standing);
 std::string summary_of(const Attempt& attempt);
 std::vector<Suggestion> suggestions_for(const Attempt& attempt);
+
+// For to_char() of a time in UTC.
+inline constexpr const char* exact_utc_format = R"(YYYY-MM-DD"T"HH24:MI:SS.US"Z")";
 
 // Takes the parameters of ql3_dispatch_override, but also accepts a standing as the expected state.
 inline constexpr const char* override_statement =

@@ -50,6 +50,7 @@ struct Overview {
   std::map<std::string, KindCounts> kinds;
   bool is_partial = false;  // not every job or dispatch was read
   bool sees_dispatches = false;
+  bool is_dispatch_only = false;  // dispatches are recorded, and no queue is seen
   std::vector<std::string> notes;
 };
 

@@ -1,0 +1,183 @@
+// ql3 release-dispatch: makes items sendable again, after an operator has checked the provider.
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <stdexcept>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/command.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/oncall/dispatches.hpp"
+#include "cli/options/choice.hpp"
+#include "cli/output.hpp"
+#include "client/store_error.hpp"
+#include "core/utf8.hpp"
+
+namespace ql3::cli {
+
+namespace {
+
+struct DispatchRelease {
+  DatabaseOptions database;
+  Consent consent;
+  std::string request, item, action, since, until, outcome, reason;
+};
+
+struct FoundAttempt {
+  std::string uuid, request, item, began, outcome, detail;
+  std::string result;  // "releasable", "busy", or a result of ql3_dispatch_release
+};
+
+// No index has the action, so a range reads the whole table.
+constexpr Clock::Length attempt_search_limit = std::chrono::minutes(10);
+
+// A range leaves out the normal traffic around an outage: successes and calls in progress.
+constexpr const char* attempt_search_query = R"sql(
+SELECT attempt, request_uid, item, pg_catalog.to_char(claimed_at AT TIME ZONE 'UTC', $7::text),
+       writer_outcome, CASE WHEN state <> 'succeeded' THEN detail END,
+       coalesce(obstacle, 'releasable')
+  FROM ql3.dispatch_attempts
+ WHERE state <> 'released'
+   AND (request_uid = $1::text
+        OR $1::text IS NULL AND state <> 'succeeded' AND attempt NOT IN (
+             SELECT attempt FROM ql3.dispatches_open WHERE standing IN ('claimed', 'in flight')))
+   AND ($2::text IS NULL OR item = $2::text)
+   AND ($3::text IS NULL OR action = $3::text)
+   AND ($4::timestamptz IS NULL OR claimed_at >= $4::timestamptz)
+   AND ($5::timestamptz IS NULL OR claimed_at <= $5::timestamptz)
+   AND ($6::text IS NULL OR writer_outcome = $6::text)
+ ORDER BY claimed_at, attempt)sql";
+
+std::vector<FoundAttempt> search_attempts(Connection& connection, const DispatchRelease& given) {
+  const auto if_given = [](const std::string& text) {
+    return text.empty() ? Parameter() : Parameter(text);
+  };
+  const Parameter parameters[] = {if_given(given.request), if_given(given.item),
+                                  if_given(given.action),  if_given(given.since),
+                                  if_given(given.until),   if_given(given.outcome),
+                                  oncall::exact_utc_format};
+  const Result rows = connection.query(attempt_search_query, parameters, attempt_search_limit);
+  std::vector<FoundAttempt> found;
+  found.reserve(rows.rows());
+  for (const oncall::Row& row : oncall::rows_of(rows)) {
+    found.push_back({row[0], row[1], row[2], row[3], row[4], row[5], row[6]});
+  }
+  return found;
+}
+
+std::string release_result_text(const FoundAttempt& attempt) {
+  if (attempt.result == "releasable") {
+    return fmt::format("{}{}{}", attempt.outcome, attempt.detail.empty() ? "" : ": ",
+                       cut_text(attempt.detail, 100));
+  }
+  if (attempt.result == "succeeded") return "refused: a success is stored";
+  if (attempt.result == "silent") return "refused: its caller stored neither failed nor unknown";
+  if (attempt.result == "conflict") return "refused: it is in conflict";
+  if (attempt.result == "busy") return "refused: another transaction holds a lock, so try again";
+  return "refused: it was pruned meanwhile";
+}
+
+void list_found_attempt(std::FILE* stream, const FoundAttempt& attempt) {
+  fmt::print(stream, "{}  {} / {}  {}\n", attempt.began, printable(attempt.request),
+             printable(attempt.item), printable(release_result_text(attempt)));
+  std::fflush(stream);
+}
+
+// Each attempt commits separately, so no lock delays the callers of another item.
+std::string release_found_attempt(Connection& connection, const std::string& uuid,
+                                  const std::string& reason) {
+  try {
+    return oncall::fetch(connection, "SELECT ql3.ql3_dispatch_release($1::uuid, $2::text)",
+                         {uuid, reason})
+        .at(0)[0];
+  } catch (const StoreError& error) {
+    if (error.sqlstate() != "55P03") throw;
+    return "busy";
+  }
+}
+
+void print_release_json(const std::vector<FoundAttempt>& found) {
+  using Json = nlohmann::ordered_json;
+  Json attempts = Json::array();
+  for (const FoundAttempt& each : found) {
+    attempts.push_back({{"attempt", each.uuid},
+                        {"request", each.request},
+                        {"item", each.item},
+                        {"claimed_at", each.began},
+                        {"outcome", each.outcome.empty() ? Json() : Json(each.outcome)},
+                        {"result", each.result}});
+  }
+  const auto released = std::ranges::count(found, "released", &FoundAttempt::result);
+  fmt::print("{}\n", json_text(Json{{"released", released}, {"attempts", attempts}}));
+}
+
+int release_dispatches(const DispatchRelease& given) {
+  if (given.request.empty() && (given.action.empty() || given.since.empty())) {
+    throw std::invalid_argument("give a REQUEST, or --action and --since");
+  }
+  Connection connection(connection_to(given.database));
+  // No attempt has this UUID. A missing profile is reported before the question is asked.
+  if (!given.consent.dry_run) {
+    release_found_attempt(connection, "00000000-0000-0000-0000-000000000000", given.reason);
+  }
+  std::vector<FoundAttempt> found = search_attempts(connection, given);
+  std::FILE* const listing = given.database.json ? stderr : stdout;
+  for (const FoundAttempt& each : found) list_found_attempt(listing, each);
+  if (found.empty()) log::warn("no attempt matches, apart from released and pruned ones");
+
+  auto accepted = std::ranges::count(found, "releasable", &FoundAttempt::result);
+  const std::string question =
+      fmt::format("make {} sendable again; an action that did take effect will run twice",
+                  oncall::counted(accepted, "item"));
+  const bool is_json_preview = given.consent.dry_run && given.database.json;
+  if (accepted > 0 && !is_json_preview && agreed(given.consent, question)) {
+    for (FoundAttempt& each : found) {
+      if (each.result != "releasable") continue;
+      each.result = release_found_attempt(connection, each.uuid, given.reason);
+      if (each.result == "released") continue;
+      --accepted;
+      list_found_attempt(listing, each);
+    }
+    fmt::print(listing, "released {} of {}; the application's next retry sends a released item\n",
+               accepted, found.size());
+  }
+  if (given.database.json) print_release_json(found);
+  // A request may have further items that succeeded, and those need nothing.
+  const auto succeeded = std::ranges::count(found, "succeeded", &FoundAttempt::result);
+  return accepted > 0 && accepted + succeeded == std::ssize(found) ? done : not_converged;
+}
+
+Run declare_release_dispatch(CLI::App& app) {
+  const auto given = std::make_shared<DispatchRelease>();
+  const auto add_filter = [&app](const char* name, std::string& into, const char* about) {
+    return app.add_option(name, into, about)->check(blank_fault);
+  };
+  add_filter("REQUEST", given->request, "request uid");
+  add_filter("ITEM", given->item, "only this item of the request");
+  add_filter("--action", given->action, "only attempts of this action");
+  add_filter("--since", given->since,
+             "earliest claim, such as 2026-12-17T09:00Z; without a zone, in the server's")
+      ->type_name("TIMESTAMP");
+  add_filter("--until", given->until, "latest claim; default now")->type_name("TIMESTAMP");
+  app.add_option("--outcome", given->outcome, "only attempts whose caller stored this outcome")
+      ->transform(choice_of({"failed", "unknown"}));
+  add_reason(app, given->reason);
+  add_database_options(app, given->database);
+  add_consent_options(app, given->consent);
+  app.footer(
+      "Exit codes: 0 released; 1 nothing to release, or an attempt without a success was refused.\n"
+      "Example: ql3 release-dispatch --action mail --since 2026-12-17T09:00Z --reason 'none "
+      "arrived'");
+  return [given] { return release_dispatches(*given); };
+}
+
+const Command release_dispatch_command(Group::dispatches, "release-dispatch",
+                                       "make failed or unknown items sendable again",
+                                       named_database_only, declare_release_dispatch);
+
+}  // namespace
+
+}  // namespace ql3::cli

@@ -1,0 +1,12 @@
+// Halts, undecided dispatches by action and cause, and callers that omit the permit.
+#pragma once
+
+#include "cli/findings/finding.hpp"
+
+namespace ql3::cli::findings {
+
+// Call it after the queues were examined: a database that uses dispatch needs none, so this
+// withdraws that finding. Throws StoreError.
+void examine_dispatches(Connection& control, Report& report);
+
+}  // namespace ql3::cli::findings
