@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 9a43fe639cae3a7f
+-- Scripts: 6ea9357d935d740a
 
 CREATE SCHEMA ql3;
 
@@ -292,11 +292,15 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
   attempts AS MATERIALIZED (
     SELECT d.*, d.request_uid || ' / ' || d.item AS name, d.permit_digest IS NOT NULL AS permitted,
            coalesce(nullif(d.override_outcome, 'unknown'), nullif(d.writer_outcome, 'unknown'),
-                    nullif(d.judged_outcome, 'unknown'), d.override_outcome, d.judged_outcome, 'claimed') AS told
+                    nullif(d.judged_outcome, 'unknown'), d.override_outcome, d.judged_outcome, 'claimed') AS told,
+           coalesce(d.writer_outcome IN ('failed', 'unknown'), false) AND d.judged_outcome IS DISTINCT FROM 'succeeded'
+             AND d.override_outcome IS DISTINCT FROM 'succeeded' AS releasable  -- by an operator
       FROM ql3.dispatches AS d LIMIT 100000),
   tombstones AS MATERIALIZED (
     SELECT t.*, coalesce(nullif(t.override_outcome, 'unknown'), nullif(t.writer_outcome, 'unknown'),
-                         nullif(t.judged_outcome, 'unknown'), 'unknown') AS told
+                         nullif(t.judged_outcome, 'unknown'), 'unknown') AS told,
+           coalesce(t.writer_outcome IN ('failed', 'unknown'), false) AND t.judged_outcome IS DISTINCT FROM 'succeeded'
+             AND t.override_outcome IS DISTINCT FROM 'succeeded' AS releasable
       FROM ql3.dispatch_tombstones AS t LIMIT 100000)
 
   -- Recovery.
@@ -378,11 +382,17 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
   UNION ALL
   SELECT 'released_after_permit', 'dispatch', a.attempt::text,
          format('%s: released although it was permitted and its caller reported %s', a.name, coalesce(a.writer_outcome, 'nothing'))
-    FROM attempts AS a WHERE a.state = 'released' AND a.permitted AND a.writer_outcome IS DISTINCT FROM 'not_sent'
+    FROM attempts AS a WHERE a.state = 'released' AND NOT a.releasable AND a.permitted AND a.writer_outcome IS DISTINCT FROM 'not_sent'
   UNION ALL
   SELECT 'released_unsaid', 'dispatch', a.attempt::text, format('%s: released without a not_sent outcome', a.name)
     FROM attempts AS a
-   WHERE a.state = 'released' AND a.writer_outcome IS DISTINCT FROM 'not_sent' AND a.judged_outcome IS DISTINCT FROM 'not_sent'
+   WHERE a.state = 'released' AND NOT a.releasable
+     AND a.writer_outcome IS DISTINCT FROM 'not_sent' AND a.judged_outcome IS DISTINCT FROM 'not_sent'
+  UNION ALL
+  SELECT 'released_unaudited', 'dispatch', r.id, 'released after a failed or unknown outcome, without an audit event'
+    FROM (SELECT a.attempt::text FROM attempts AS a WHERE a.state = 'released' AND a.releasable
+          UNION SELECT t.attempt::text FROM tombstones AS t WHERE t.state = 'released' AND t.releasable) AS r (id)
+   WHERE NOT EXISTS (SELECT FROM ql3.audit_events AS e WHERE e.kind = 'dispatch' AND e.id = r.id AND e.action = 'release_dispatch')
   UNION ALL
   SELECT 'judged_after_permit', 'dispatch', a.attempt::text, format('%s: judged not_sent although it was permitted', a.name)
     FROM attempts AS a WHERE a.judged_outcome = 'not_sent' AND a.permitted
@@ -406,7 +416,8 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
   UNION ALL
   SELECT 'tombstone_state', 'dispatch', t.attempt::text, format('tombstone: state %s, but the outcomes imply %s', t.state, t.told)
     FROM tombstones AS t
-   WHERE CASE WHEN t.state = 'released' THEN (t.permitted AND t.writer_outcome IS DISTINCT FROM 'not_sent')
+   WHERE CASE WHEN t.state = 'released' AND t.releasable THEN false
+              WHEN t.state = 'released' THEN (t.permitted AND t.writer_outcome IS DISTINCT FROM 'not_sent')
                 OR (t.writer_outcome IS DISTINCT FROM 'not_sent' AND t.judged_outcome IS DISTINCT FROM 'not_sent')
               ELSE t.state <> t.told END
   UNION ALL
@@ -507,7 +518,7 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
       ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_horizon,ql3_survey,ql3_survey_jobs}'),
       ('operator', '{ql3_dispatch_override,ql3_dispatch_record,ql3_confirm_promotion,ql3_halt_dispatch,
                      ql3_unhalt_dispatch,ql3_attach_source,ql3_detach_source,ql3_run_as_owner,ql3_pause,ql3_resume,ql3_import,ql3_prune,
-                     ql3_stop_worker,ql3_stop_progress,
+                     ql3_stop_worker,ql3_stop_progress,ql3_dispatch_release,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
@@ -627,6 +638,13 @@ CREATE FUNCTION ql3.ql3_dispatch_record(request_uid text, item text, action text
     AS '$libdir/ql3', 'ql3_dispatch_record';
 
 COMMENT ON FUNCTION ql3.ql3_dispatch_record(request_uid text, item text, action text, arguments jsonb, outcome text, reason text) IS 'Records an action that was found in the external system and has no attempt here. Returns recorded or concluded.';
+
+CREATE FUNCTION ql3.ql3_dispatch_release(attempt uuid, reason text) RETURNS text
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_dispatch_release';
+
+COMMENT ON FUNCTION ql3.ql3_dispatch_release(attempt uuid, reason text) IS 'Asserts that an attempt had no effect, and makes its item sendable again. A false assertion repeats the action. Returns released, or why not: succeeded, conflict, silent (its caller stored neither failed nor unknown) or stale (no such attempt).';
 
 CREATE FUNCTION ql3.ql3_dispatch_settle(request_uid text, item text, writer text, token uuid, outcome text, detail text DEFAULT NULL::text, permit uuid DEFAULT NULL::uuid) RETURNS text
     LANGUAGE c COST 100
@@ -1753,6 +1771,32 @@ COMMENT ON COLUMN ql3.dispatches.contradicted IS 'The caller of a released attem
 
 COMMENT ON COLUMN ql3.dispatches.disagrees IS 'The stored outcomes conflict.';
 
+CREATE VIEW ql3.dispatch_attempts WITH (security_barrier='true') AS
+ SELECT d.attempt,
+    d.request_uid,
+    d.item,
+    d.action,
+    d.state,
+    d.writer_outcome,
+    d.detail,
+    d.claimed_at,
+        CASE
+            WHEN (d.state = 'released'::text) THEN 'released'::text
+            WHEN ((('succeeded'::text = d.writer_outcome) OR ('succeeded'::text = d.judged_outcome)) OR ('succeeded'::text = d.override_outcome)) THEN 'succeeded'::text
+            WHEN (d.contradicted OR (EXISTS ( SELECT
+               FROM ql3.dispatches other
+              WHERE ((other.request_uid = d.request_uid) AND (other.item = d.item) AND (other.state <> 'released'::text) AND (other.attempt <> d.attempt))))) THEN 'conflict'::text
+            WHEN ((d.writer_outcome IS NULL) OR (d.writer_outcome = 'not_sent'::text)) THEN 'silent'::text
+            ELSE NULL::text
+        END AS obstacle,
+    ((d.permit_digest IS NULL) AND (d.lineage IN ( SELECT l.lineage
+           FROM (ql3.dispatch_lineage l
+             JOIN ql3.ql3_live_lineage() ql3_live_lineage(system_identifier, timeline, database, installation) USING (system_identifier, timeline, database, installation))))) AS never_permitted
+   FROM ql3.dispatches d
+  WHERE ql3.may_see('dispatch'::text);
+
+COMMENT ON VIEW ql3.dispatch_attempts IS 'Every attempt that was not pruned. obstacle is NULL if ql3_dispatch_release can free it. never_permitted is false if a promotion or restore may have lost its permit.';
+
 CREATE VIEW ql3.dispatch_candidates AS
  SELECT d.attempt AS id,
     d.request_uid AS run_id,
@@ -1878,6 +1922,21 @@ COMMENT ON COLUMN ql3.dispatch_tombstones.identity_digest IS 'Digest of action a
 COMMENT ON COLUMN ql3.dispatch_tombstones.disagrees IS 'The caller reported a conflicting outcome after the attempt was pruned.';
 
 COMMENT ON COLUMN ql3.dispatch_tombstones.request_uid IS 'Stored with item only if the outcomes conflict, so that an operator can investigate.';
+
+CREATE VIEW ql3.dispatch_usage WITH (security_barrier='true') AS
+ SELECT ((EXISTS ( SELECT
+           FROM ql3.dispatches)) OR (EXISTS ( SELECT
+           FROM ql3.dispatch_tombstones))) AS in_use,
+    ARRAY( SELECT d.attempt
+           FROM ql3.dispatches d
+          WHERE ((d.permit_digest IS NULL) AND (d.writer_outcome = 'succeeded'::text) AND (d.override_outcome IS NULL) AND (d.concluded_at <> d.claimed_at) AND (d.concluded_at > (statement_timestamp() - '24:00:00'::interval)) AND (d.lineage IN ( SELECT l.lineage
+                   FROM (ql3.dispatch_lineage l
+                     JOIN ql3.ql3_live_lineage() ql3_live_lineage(system_identifier, timeline, database, installation) USING (system_identifier, timeline, database, installation)))))
+          ORDER BY d.concluded_at DESC
+         LIMIT 1000) AS unpermitted_successes
+  WHERE ql3.may_see('dispatch'::text);
+
+COMMENT ON VIEW ql3.dispatch_usage IS 'Whether any dispatch is recorded, and up to 1,000 attempts that succeeded without a permit in the last 24 hours and have no override.';
 
 CREATE VIEW ql3.dispatches_open WITH (security_barrier='true') AS
  SELECT o.attempt,
@@ -2507,6 +2566,8 @@ CREATE INDEX dispatches_decided_idx ON ql3.dispatches USING btree (concluded_at,
 CREATE INDEX dispatches_observe_idx ON ql3.dispatches USING btree (observe_at, attempt) WHERE (state = 'claimed'::text);
 
 CREATE INDEX dispatches_spent_idx ON ql3.dispatches USING btree (concluded_at) WHERE ((action IS NULL) AND (NOT disagrees));
+
+CREATE INDEX dispatches_unpermitted_idx ON ql3.dispatches USING btree (concluded_at) WHERE ((permit_digest IS NULL) AND (writer_outcome = 'succeeded'::text) AND (override_outcome IS NULL) AND (concluded_at <> claimed_at));
 
 CREATE INDEX dispatches_unreleased_idx ON ql3.dispatches USING btree (request_uid, item) WHERE (state <> 'released'::text);
 
