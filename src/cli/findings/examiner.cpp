@@ -11,6 +11,7 @@
 #include "cli/control/privileges.hpp"
 #include "cli/control/routing.hpp"
 #include "cli/findings/deploys.hpp"
+#include "cli/findings/dispatches.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/waiting.hpp"
 
@@ -72,7 +73,7 @@ class Examination {
           error.code() == StoreCode::denied || std::ranges::any_of(counts_, is_reported);
     }
     for (const auto& [kind, counts] : counts_) examine_kind(kind, *counts);
-    if (control_ != nullptr) add_all(examine_dispatches(*control_, report_.overview));
+    if (control_ != nullptr) examine_dispatches(*control_, report_);
     std::ranges::stable_sort(report_.findings, {}, [](const Finding& each) {
       const bool is_listed = !each.id.empty();
       return std::tuple(is_listed, is_listed && each.kind == "dispatch", -each.count);

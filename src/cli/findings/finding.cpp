@@ -77,6 +77,8 @@ std::vector<Finding> Report::attention() const {
 std::string Report::headline() const {
   const auto items = std::ranges::count_if(findings, &Finding::needs_attention);
   if (items == 0) {
+    if (overview.kinds.empty() && !overview.sees_dispatches)
+      return "Neither jobs nor dispatches were checked";
     return overview.is_partial ? "No problem among the oldest jobs"
                                : checked_summary(overview.kinds);
   }

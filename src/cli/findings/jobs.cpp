@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
 
@@ -15,7 +14,6 @@ namespace {
 using oncall::JobGroup;
 using oncall::Suggestion;
 
-constexpr std::size_t undecided_dispatches_max = 100;
 // What a witness and a watcher need beyond the wrapper's own time, and after a recorded exit.
 constexpr std::int64_t recovery_margin = 10;
 
@@ -207,43 +205,6 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
         fmt::format("{} of kind {} in a crash loop", oncall::counted(loop->jobs, "job"), kind),
         fmt::format("job {}: {}", loop->id, deaths_text(*loop))));
     found.back().count = loop->jobs;
-  }
-  return found;
-}
-
-std::vector<Finding> examine_dispatches(Connection& control, oncall::Overview& overview) {
-  using oncall::fetch;
-  overview.sees_dispatches =
-      fetch(control,
-            "SELECT ql3.may_see('dispatch') AND"
-            " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT')")
-          .at(0)
-          .flag(0);
-  std::vector<Finding> found;
-  if (!overview.sees_dispatches) return found;
-  for (const oncall::Row& row :
-       fetch(control, "SELECT reason, halt FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 1")) {
-    found.push_back(titled("halted", "dispatch", "none", "Dispatch is halted", row[0]));
-    found.back().id.clear();
-    found.back().state = "halted";
-    // Every failover and restore halts dispatch, also in a database that only has jobs.
-    if (!row.has(1)) found.back().severity = Severity::warn;
-  }
-  std::vector<oncall::Row> rows =
-      fetch(control,
-            "SELECT attempt, standing, request_uid, item FROM ql3.dispatches_open"
-            " WHERE standing NOT IN ('claimed', 'in flight') ORDER BY standing, claimed_at LIMIT "
-            "$1::integer",
-            {std::to_string(undecided_dispatches_max + 1)});
-  if (rows.size() > undecided_dispatches_max) {
-    overview.is_partial = true;
-    rows.pop_back();
-  }
-  for (const oncall::Row& row : rows) {
-    found.push_back(titled("dispatch_undecided", "dispatch", row[0],
-                           fmt::format("Dispatch {} / {}", row[2], row[3]),
-                           oncall::meaning_of_standing(row[1])));
-    found.back().state = row[1];
   }
   return found;
 }

@@ -1,4 +1,4 @@
-// Judges running jobs by their outcome, whatever the cause, and open dispatches.
+// Judges running jobs by their outcome, whatever the cause.
 #pragma once
 
 #include "cli/findings/job_source.hpp"
@@ -14,8 +14,7 @@ struct JobExamination {
   oncall::Seconds max_age;
 };
 
-// Both throw StoreError.
+// Throws StoreError.
 std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source);
-std::vector<Finding> examine_dispatches(Connection& control, oncall::Overview& overview);
 
 }  // namespace ql3::cli::findings

@@ -33,9 +33,11 @@ void print_attention(const Report& report, const std::string& dsn) {
   constexpr int groups_shown = 6;
   int groups = 0;
   for (const Finding& each : condensed(report.attention())) {
-    if (each.kind == "dispatch") continue;
+    if (each.check == "halted") continue;  // ql3 status has a table of the halts
     // Many groups of jobs must not push out the other findings.
-    if (std::ranges::count(oncall::job_states, each.state) > 0 && ++groups > groups_shown) continue;
+    const bool is_job_group =
+        each.kind != "dispatch" && std::ranges::count(oncall::job_states, each.state) > 0;
+    if (is_job_group && ++groups > groups_shown) continue;
     fmt::print("{}{}{}: {}\n", printable(each.heading()),
                each.example.empty() ? "" : ", " + printable(each.example),
                each.check_age ? ", checked " + oncall::ago(each.check_age) : "",
