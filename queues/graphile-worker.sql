@@ -1,7 +1,7 @@
 -- Preset for graphile-worker (https://worker.graphile.org).
 -- Print its SQL with: ql3 attach --preset graphile-worker --dry-run
 --
--- Revision: 5
+-- Revision: 6
 -- Releases: graphile-worker 0.16 and later
 -- Schema: graphile_worker
 -- Table: _private_jobs
@@ -72,12 +72,6 @@ unused := CASE WHEN @reparse@
 
 -- Define: takes_job
 NEW.locked_by IS NOT NULL AND NEW.locked_by IS DISTINCT FROM OLD.locked_by
-
--- Adding a job with the same key, and the reset of old locks.
--- Define: is_upkeep
-operation = 'UPDATE' AND (to_jsonb(NEW) -> 'revision' <> to_jsonb(OLD) -> 'revision'
-                                   OR to_jsonb(NEW) -> 'key' <> to_jsonb(OLD) -> 'key'
-                                   OR OLD.locked_at < now() - interval '4 hours')
 
 -- Define: reused_key
 NEW.locked_by::pg_catalog.text

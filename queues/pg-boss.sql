@@ -2,7 +2,7 @@
 --
 -- The form of the index's condition keeps pg-boss's own statements from choosing it.
 --
--- Revision: 5
+-- Revision: 6
 -- Releases: pg-boss 10, 11 and 12
 -- Schema: pgboss
 -- Table: job
@@ -71,17 +71,6 @@ j.state = 'active' AND num_nonnulls(j.started_on) > 0
 
 -- Define: written_job
 OLD.id::text || '/' || OLD.name
-
--- Maintenance deletes old jobs, and expires an active one by deleting it and inserting it again. It also
--- unblocks waiting jobs. The releases name the time limits differently.
--- Define: is_upkeep
-CASE WHEN operation = 'UPDATE' THEN NEW.state = OLD.state AND OLD.state <> 'active'
-              WHEN OLD.state <> 'active' THEN OLD.state NOT IN ('created', 'retry') OR OLD.keep_until < now()
-              ELSE (SELECT OLD.started_on + coalesce(expire_in, expire_seconds * interval '1 s') < now()
-                           OR heartbeat_on + heartbeat_seconds * interval '1 s' < now()
-                      FROM jsonb_to_record(to_jsonb(OLD)) AS job (
-                             expire_in interval, expire_seconds integer, heartbeat_on timestamptz,
-                             heartbeat_seconds integer)) END
 
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS j

@@ -1,7 +1,7 @@
 -- Preset for Procrastinate (https://procrastinate.readthedocs.io).
 -- Print its SQL with: ql3 attach --preset procrastinate --dry-run
 --
--- Revision: 5
+-- Revision: 6
 -- Releases: Procrastinate 3.4 and later
 -- Schema: public
 -- Table: procrastinate_jobs
@@ -62,13 +62,9 @@ a.attempts = j.attempts AND (j.worker_id IS NULL OR j.worker_id = a.worker_id)
 -- Define: listed_at
 coalesce(a.taken_at, @attached_at@)
 
--- Deleting old jobs, and the foreign key's action when a worker unregisters or is pruned.
--- Define: is_upkeep
-CASE WHEN operation = 'DELETE' THEN OLD.status NOT IN ('todo', 'doing')
-              ELSE NEW.status = OLD.status AND NEW.worker_id IS NULL AND OLD.worker_id IS NOT NULL END
-
+-- A job that no worker has had yet has no earlier record.
 -- Define: reused_key
-NEW.id::pg_catalog.text
+(CASE WHEN OLD.attempts OPERATOR(pg_catalog.<>) 0 OR OLD.worker_id IS NOT NULL THEN NEW.id::pg_catalog.text END)
 
 -- Define: has_wanted_key
 job_id = ANY (wanted::bigint[])

@@ -1,7 +1,7 @@
 -- Preset for Solid Queue (https://github.com/rails/solid_queue).
 -- Print its SQL with: ql3 attach --preset solid-queue --dry-run
 --
--- Revision: 5
+-- Revision: 6
 -- Releases: Solid Queue 1.0 and later
 -- Schema: public
 -- Table: solid_queue_claimed_executions
@@ -66,13 +66,6 @@ coalesce(to_jsonb(NEW) ->> 'job_id', to_jsonb(OLD) ->> 'job_id', to_jsonb(OLD) -
 
 -- Define: takes_job
 to_jsonb(NEW) ? 'process_id'
-
--- Clearing finished jobs, and a supervisor that fails the claims of another process.
--- Define: is_upkeep
-operation = 'DELETE' AND to_jsonb(OLD) ->> 'finished_at' IS NOT NULL
-         OR EXISTS (SELECT FROM @schema@.solid_queue_failed_executions
-                     WHERE job_id = ql3_key::bigint AND error LIKE '%SolidQueue::Processes::Process%'
-                       AND error NOT LIKE '%worker died: %')
 
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS c WHERE c.id = a.claim_id)

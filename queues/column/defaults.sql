@@ -72,6 +72,9 @@ NULL
 
 -- Only a trigger can refuse a write.
 -- Define: fence_holders
+  IF evidence ? 'operator' THEN
+    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, false);
+  END IF;
 
 -- Define: sample_takes
 PERFORM @home@.@prefix@_sample_takes();

@@ -59,6 +59,10 @@ true
 -- Define: attempt_holders
 ARRAY[attempt.holder]
 
+-- Those of them that have taken it, and not only edited its row.
+-- Define: attempt_takers
+@attempt_holders@
+
 -- Whether an earlier stop `s` counts as an overrun of the job wanted_id.
 -- Define: counts_as_overrun
 true

@@ -79,6 +79,31 @@ BEGIN
    GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
 END $$;
 
+-- The open transactions that may be taking a job, or keeping workers from that. One that waits for its
+-- client and has locked no row does neither.
+--
+-- is_hung: its client has gone quiet in the middle of a fetch. Every library commits a take before it
+-- runs the job. A worker of --table that has written the row may be running the job in that transaction.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_lockers()
+RETURNS TABLE (locker text, client_name text, has_written boolean, is_hung boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT l.virtualtransaction, a.application_name, a.backend_xid IS NOT NULL,
+         (a.wait_event_type = 'Client' AND @stall_limit@ IS NOT NULL
+          AND a.state_change < clock_timestamp() - least(@stall_limit@ / 2, '1 min')
+          AND (l.mode = 'RowShareLock'
+               OR l.mode = 'RowExclusiveLock' AND @settings@::jsonb ->> 'preset' <> 'table')) IS TRUE
+    FROM pg_locks AS l LEFT JOIN pg_stat_activity AS a ON a.pid = l.pid
+   WHERE l.mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+     AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
+     AND l.relation IN (SELECT '@table@'::regclass UNION SELECT relid FROM pg_partition_tree('@table@'))
+     -- What another role's session waits for is hidden.
+     AND (l.mode IN ('RowShareLock', 'RowExclusiveLock') AND a.backend_xid IS NULL
+          AND CASE WHEN a.state IS NULL THEN pg_blocking_pids(a.pid) = '{}'
+                   ELSE a.wait_event_type = 'Client' END) IS NOT TRUE;
+END $$;
+
 -- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_time_stalls() RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -93,11 +118,9 @@ BEGIN
     -- update, can keep healthy workers from fetching.
     WITH seen AS (
       INSERT INTO @home@.@prefix@_stalls AS s
-      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
-                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
-                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-                         AND relation IN (SELECT '@table@'::regclass
-                                          UNION SELECT relid FROM pg_partition_tree('@table@'))),
+      SELECT *, ARRAY(SELECT DISTINCT locker FROM @home@.@prefix@_lockers()
+                       WHERE NOT (is_hung AND EXISTS (SELECT FROM unnest(suspects) AS suspect
+                                                       WHERE strpos(client_name, left(suspect, 20)) > 0))),
              began, began
         FROM @home@.@prefix@_neglected()
           ON CONFLICT (queue) DO UPDATE
@@ -150,10 +173,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock
 DECLARE
   me constant text := tag || '/' || session_user::text;
 BEGIN
-  PERFORM FROM pg_stat_activity AS a
-   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
-     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
-                   SELECT '@table@'::regclass UNION SELECT relid FROM pg_partition_tree('@table@')));
+  PERFORM FROM @home@.@prefix@_lockers() WHERE strpos(client_name, tag) > 0 AND has_written AND NOT is_hung;
   RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT @home@.@prefix@_busy_workers())
               THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
                       FROM @home@.@prefix@_queue_takes WHERE worker = me)

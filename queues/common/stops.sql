@@ -1,5 +1,5 @@
--- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
--- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime, --restart-stalled and the fence.
+-- The wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE @home@.@prefix@_incarnations
@@ -26,6 +26,11 @@ ALTER TABLE @home@.@prefix@_stops
   ADD COLUMN IF NOT EXISTS stalled_queue text,
   ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
   ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
+-- Nor has the stop of a worker that has already lost a job. It never expires. Without a fence it is
+-- cancelled from the start, and only tells "ql3 doctor" that the job may run twice.
+ALTER TABLE @home@.@prefix@_stops ADD COLUMN IF NOT EXISTS lost_job text COLLATE "C";
+UPDATE @home@.@prefix@_stops SET outcome = 'cancelled'
+ WHERE NOT @has_fence@ AND lost_job IS NOT NULL AND accepted_at IS NULL AND outcome IS NULL;
 CREATE INDEX IF NOT EXISTS @prefix@_stops_incarnation ON @home@.@prefix@_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON @home@.@prefix@_stops;
@@ -52,6 +57,57 @@ END $$;
 
 -- Include: stalls
 
+-- The workers that have taken an attempt and may still be running it, or NULL. A pool whose child has
+-- ended with the job is not among them.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_late_workers(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text[] LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  attempt record;
+  takers text[];
+BEGIN
+  IF NOT EXISTS (SELECT FROM @home@.@prefix@_incarnations WHERE released_at IS NULL) THEN
+    RETURN NULL;
+  END IF;
+  attempt := @home@.@prefix@_stop_attempt(judged_id, judged_run, judged_lost_at);
+  IF attempt.listed IS NULL OR attempt.holder_state = 'child_exited' THEN
+    RETURN NULL;
+  END IF;
+  takers := @attempt_takers@;
+  RETURN (SELECT array_agg(id) FROM @home@.@prefix@_incarnations WHERE id = ANY (takers) AND released_at IS NULL);
+END $$;
+
+-- Stops those workers, and returns them. The grace period is short, because the fence may be failing
+-- a statement that all their jobs share, such as pgqueuer's heartbeat or River's batch of completions.
+-- A wrapper that was presumed dead kills its worker without a request.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_dismiss_takers(
+  judged_id text, judged_run text, judged_lost_at timestamptz, is_presumed boolean)
+RETURNS text[] LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  workers constant text[] := @home@.@prefix@_late_workers(judged_id, judged_run, judged_lost_at);
+BEGIN
+  IF workers IS NULL OR is_presumed THEN
+    RETURN workers;
+  END IF;
+  IF NOT EXISTS (SELECT FROM @home@.@prefix@_stops WHERE incarnation = workers[1]) THEN
+    DELETE FROM @home@.@prefix@_stops
+     WHERE request IN (SELECT request FROM @home@.@prefix@_stops
+                        WHERE requested_at < now() - interval '30 days' FOR UPDATE SKIP LOCKED);
+  END IF;
+  INSERT INTO @home@.@prefix@_stops (incarnation, lost_job, grace, outcome)
+  SELECT id, judged_id, '5 seconds', CASE WHEN NOT @has_fence@ THEN 'cancelled' END
+    FROM @home@.@prefix@_incarnations WHERE id = ANY (workers) AND ended_at IS NULL;
+  RETURN workers;
+END $$;
+
+-- The wrapper asks this when its worker has exited, which pg-boss 10 and graphile-worker do on the fence.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_fenced(tag text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM @home@.@prefix@_stops
+                  WHERE incarnation = tag || '/' || session_user::text AND lost_job IS NOT NULL AND outcome IS NULL);
+END $$;
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
 --
@@ -77,12 +133,15 @@ BEGIN
   -- A request that was accepted is checked again if the wrapper never got the reply.
   FOR stop IN
     SELECT * FROM @home@.@prefix@_stops
-     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
-       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+     WHERE incarnation = me.id AND coalesce(job_id, lost_job) IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN lost_job IS NOT NULL OR expires_at > clock_timestamp()
+                ELSE NOT stopping END
   LOOP
-    IF (@home@.@prefix@_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+    IF stop.lost_job IS NOT NULL
+       OR (@home@.@prefix@_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
       UPDATE @home@.@prefix@_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
-      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+      RETURN QUERY SELECT coalesce(stop.job_id, stop.lost_job),
+                          (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
     ELSE
       UPDATE @home@.@prefix@_stops SET accepted_at = NULL, outcome = 'cancelled'
        WHERE request = stop.request;
@@ -107,7 +166,8 @@ END $$;
 -- named: a request names it, and the death counts as usual.
 -- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
 -- worker for each of its attempts.
--- spared: its worker was stopped because of another job.
+-- spared: its worker was stopped because of another job, or has exited behind a fence. The jobs of a
+-- lost pod are requeued one by one, and the fence for the first must not spare the others.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_effect_on(
   worker text, judged_id text, judged_lost_at timestamptz)
 RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -115,7 +175,10 @@ BEGIN
   RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
                       WHEN bool_or(named AND accepted) THEN 'named'
                       WHEN bool_or(accepted) THEN 'spared'
-                      WHEN bool_or(named) THEN 'named' END
+                      WHEN bool_or(named) THEN 'named'
+                      WHEN bool_or(lost_job IS NOT NULL AND outcome IS NULL)
+                      THEN (SELECT 'spared' FROM @home@.@prefix@_incarnations
+                             WHERE id = worker AND how = 'exited') END
             FROM @home@.@prefix@_stops,
                  LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
                                  accepted_at IS NOT NULL) AS stop (named, accepted)
@@ -129,7 +192,8 @@ RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   -- A stop precedes the verdict, so this holds for the rest of a batch.
   IF NOT EXISTS (SELECT FROM @home@.@prefix@_stops AS s
-                   JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation) THEN
+                   JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation
+                  WHERE s.lost_job IS NULL OR s.accepted_at IS NOT NULL OR i.how = 'exited') THEN
     PERFORM set_config('@cache@_stops', 'none', true);
     RETURN NULL;
   END IF;
@@ -187,6 +251,19 @@ BEGIN
      ORDER BY job.started_at LIMIT 1000));
 END $$;
 
+-- A worker and its other jobs, for the operator who is about to stop it.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_plan(worker text, wanted_id text) RETURNS jsonb
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  others constant text[] := ARRAY(SELECT job.id::text FROM @source@ AS job
+                                   WHERE job.incarnation = worker AND job.id::text <> wanted_id
+                                   ORDER BY job.started_at, job.id);
+BEGIN
+  RETURN (SELECT jsonb_build_object('worker', id, 'host', host, 'pid', pid, 'other_jobs', others[:100],
+                                    'other_count', cardinality(others)) || @other_jobs_fate@
+            FROM @home@.@prefix@_incarnations WHERE id = worker);
+END $$;
+
 -- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_stop_request(
   wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
@@ -196,12 +273,11 @@ SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS
 DECLARE
   attempt record;
   worker record;
-  others text[];
   result text;
   earlier record;
   is_repeated boolean;
   stop record;
-  reply jsonb;
+  reply jsonb := '{}';
 BEGIN
   IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
@@ -223,16 +299,19 @@ BEGIN
        jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
     result := 'stale';
   END IF;
+  -- The workers that a requeue without this request would fence and stop.
+  IF dry_run AND @has_fence@ THEN
+    SELECT jsonb_strip_nulls(jsonb_build_object('fenced', jsonb_agg(
+             @home@.@prefix@_stop_plan(id, wanted_id) || jsonb_build_object('stoppable', stoppable))))
+      INTO reply
+      FROM unnest(@home@.@prefix@_late_workers(wanted_id, wanted_run, wanted_lost_at)) AS late
+      JOIN @home@.@prefix@_incarnations ON id = late AND ended_at IS NULL;
+  END IF;
   IF result IS NOT NULL THEN
-    RETURN jsonb_build_object('result', result);
+    RETURN reply || jsonb_build_object('result', result);
   END IF;
 
-  others := ARRAY(SELECT job.id::text FROM @source@ AS job
-                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
-                   ORDER BY job.started_at, job.id);
-  reply := jsonb_build_object(
-    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
-    'other_jobs', others[:100], 'other_count', cardinality(others)) || @other_jobs_fate@;
+  reply := reply || '{"result": "eligible"}' || @home@.@prefix@_stop_plan(worker.id, wanted_id);
   IF dry_run THEN
     RETURN reply;
   END IF;

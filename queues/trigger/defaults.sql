@@ -15,7 +15,7 @@ CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON @table@
   FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_truncated();
 DO $fence$
 BEGIN
-  IF @has_fence@ THEN
+  IF @has_fence_trigger@ THEN
     CREATE TRIGGER ql3_fence AFTER DELETE ON @table@ @fence_trigger@;
 @more_fence_triggers@
   END IF;
@@ -123,7 +123,7 @@ true
 
 -- Define: trigger_damage
 (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
-         FROM unnest(ARRAY['ql3_truncated', CASE WHEN @has_fence@ THEN 'ql3_fence' END]::name[]) AS wanted
+         FROM unnest(ARRAY['ql3_truncated', CASE WHEN @has_fence_trigger@ THEN 'ql3_fence' END]::name[]) AS wanted
         WHERE wanted IS NOT NULL
           AND NOT EXISTS (SELECT FROM pg_trigger
                            WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
@@ -134,12 +134,15 @@ true
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
   unused := set_config('ql3_transition.is_running', 'on', true);
   IF @has_fence@ AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
-    PERFORM @home@.@prefix@_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+    PERFORM @home@.@prefix@_fence_attempt(
+      @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, is_presumed), job_key,
+      coalesce(evidence, '{}'));
+  ELSIF evidence ? 'operator' THEN
+    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, false);
   END IF;
 
--- Whether the fence f still applies. The limit bounds the harm to a new job that reuses the key.
--- Define: fence_stands
-(f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
+-- Define: has_fence_trigger
+@has_fence@
 
 -- The arguments of concat that name the epoch. The sequence's OID keeps a session from relying on what
 -- it cached before a detach.
@@ -153,13 +156,15 @@ pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%'
 
 -- A healthy worker evaluates only the condition, which reads no table. The setting holds the epoch at
 -- which there was no fence, or that and the name of a client that had none.
--- Define: check_fence
-IF @has_fence@ AND @has_tag@ AND NOT pg_catalog.starts_with(
+-- Define: may_be_fenced
+@has_fence@ AND @has_tag@ AND NOT pg_catalog.starts_with(
          pg_catalog.concat(@fence_epoch@,
            '/', pg_catalog.current_setting('application_name'), '/'),
-         pg_catalog.concat(pg_catalog.current_setting('@cache@_unfenced', true), '/')) THEN
-      PERFORM @home@.@prefix@_check_fence(
-        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+         pg_catalog.concat(pg_catalog.current_setting('@cache@_unfenced', true), '/'))
+
+-- Define: check_fence
+IF @may_be_fenced@ THEN
+      PERFORM @home@.@prefix@_check_fence(TG_OP, OLD, NEW);
     END IF
 
 -- Define: fence_trigger
@@ -174,8 +179,3 @@ OLD.id::text
 
 -- Define: takes_job
 @taken@
-
--- Whether the write is part of the queue's own upkeep, which any worker may run for all jobs. Refusing
--- it for one job would stop it for the others.
--- Define: is_upkeep
-false

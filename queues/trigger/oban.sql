@@ -27,13 +27,6 @@ INSERT INTO @home@.@records@
           ON CONFLICT (job_id, attempted_at)
           DO UPDATE SET taken_at = excluded.taken_at, incarnation = excluded.incarnation
 
--- The pruner, the Lifeline plugin and the stager.
--- Define: is_upkeep
-CASE WHEN operation = 'DELETE' THEN OLD.state IN ('completed', 'cancelled', 'discarded')
-              WHEN OLD.state = 'executing'
-              THEN NEW.state IN ('available', 'discarded') AND NEW.errors = OLD.errors
-              ELSE OLD.state IN ('retryable', 'scheduled') AND NEW.state = 'available' END
-
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS j
              WHERE j.id = a.job_id AND j.attempted_at AT TIME ZONE 'UTC' = a.attempted_at

@@ -89,7 +89,7 @@ CREATE OR REPLACE FUNCTION @home@.@prefix@_lock_records(wanted text[]) RETURNS b
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
 SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  -- Procrastinate gets here for each job of a batch, and most jobs have no earlier record.
+  -- Most jobs have no earlier record.
   PERFORM FROM @home@.@records@ WHERE @has_wanted_key@;
   IF NOT FOUND THEN
     RETURN true;
@@ -207,7 +207,7 @@ SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
   DELETE FROM @home@.@prefix@_deaths;
   DELETE FROM @home@.@records@;
-  DELETE FROM @home@.@prefix@_fences WHERE cause <> 'presumption';
+  DELETE FROM @home@.@prefix@_fences WHERE NOT ends_worker;
   RETURN NULL;
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;

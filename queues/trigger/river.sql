@@ -35,14 +35,6 @@ INSERT INTO @home@.@records@
        WHERE @reparse@
           ON CONFLICT (job_id, attempted_at) DO UPDATE SET incarnation = NULL
 
--- The leader's cleaner, rescuer and scheduler.
--- Define: is_upkeep
-CASE WHEN operation = 'DELETE' THEN OLD.finalized_at IS NOT NULL
-              WHEN OLD.state = 'running'
-              THEN cardinality(NEW.errors) > coalesce(cardinality(OLD.errors), 0)
-                   AND NEW.errors[cardinality(NEW.errors)] ->> 'error' LIKE 'Stuck job rescued%'
-              ELSE OLD.state IN ('retryable', 'scheduled') AND NEW.state IN ('available', 'discarded') END
-
 -- Define: finished
 NOT EXISTS (SELECT FROM @table@ AS j
              WHERE j.id = a.job_id AND j.attempted_at = a.attempted_at

@@ -65,6 +65,22 @@ BEGIN
      WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
 END $$;
 
+-- The holders that have taken a job, or have taken it over. A web process must not be stopped because
+-- it has saved the row unchanged, or has touched its timestamp, as Rails does for a child record.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_job_takers(job_id text) RETURNS text[]
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ARRAY(
+    SELECT holder FROM @home@.@records@ AS a, unnest(a.holders) AS holder
+     WHERE a.id = job_id::@id_type@
+       AND (holder = a.taker OR EXISTS (
+              SELECT FROM jsonb_array_elements_text(a.edits -> holder) AS edit,
+                          string_to_array(edit, E'\n') AS written
+               WHERE written && @lock_columns@::text[]
+                  OR edit !~* '^((last_?)?(updated|modified)(_?at|_?on)?)?$'
+                     AND @home@.@prefix@_resembles_take(written))));
+END $$;
+
 -- The position of the holder that the source names. It is a dead one only if all are dead. A
 -- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
 -- the job.

@@ -76,19 +76,19 @@ false
     END IF;
 
 -- Define: written_job
-CASE WHEN operation = 'INSERT' THEN @id:NEW@ ELSE @id:OLD@ END::text
+CASE WHEN operation = 'INSERT' THEN @id:NEW@ WHEN NOT OLD IS NULL THEN @id:OLD@ END::text
 
--- Laravel takes over a job whose reservation has expired, so a running job can be taken too.
+-- Laravel takes over a job whose reservation has expired, so a running job can be taken too. A holder
+-- that changes the same columns only renews its lock, or moves its job to the next step.
 -- Define: takes_job
 @running:NEW@ AND CASE WHEN operation = 'INSERT' THEN @inserter_runs@
                    ELSE @running:OLD@ IS NOT TRUE
-                        OR @home@.@prefix@_changed_columns(OLD, NEW) && @lock_columns@::text[] END
+                        OR @home@.@prefix@_changed_columns(OLD, NEW) && @lock_columns@::text[]
+                           AND ql3_me <> ALL (@home@.@prefix@_job_takers(ql3_key)) END
 
--- Enqueuing a new job with the same key, and deleting a row that is neither running nor as the requeue
--- left it, as a cleanup of finished jobs does.
--- Define: is_upkeep
-operation = 'INSERT'
-         OR operation = 'DELETE' AND @running:OLD@ IS NOT TRUE AND old_xmin <> fence.xmin
+-- The trigger ql3_deleted checks the fence.
+-- Define: has_fence_trigger
+false
 
 -- Define: reused_key
 (CASE WHEN change OPERATOR(pg_catalog.<>) 'written' THEN job_id::pg_catalog.text END)
@@ -205,8 +205,8 @@ BEGIN
     '@home@.@prefix@_taken', attach, CASE WHEN stands_alone AND @key_is_id@ THEN 'batches' ELSE '' END);
   EXECUTE format(
     'CREATE TRIGGER ql3_deleted AFTER DELETE ON %s FOR EACH ROW'
-    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%3$L)',
-    jobs, '@cache@_finishes', attach, '@home@.@prefix@_taken');
+    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%L)',
+    jobs, '@cache@_skips_rows', 'on', '@home@.@prefix@_taken', attach);
   EXECUTE format(
     'CREATE TRIGGER ql3_deleting BEFORE DELETE ON %s FOR EACH STATEMENT EXECUTE FUNCTION %s(%L)',
     jobs, '@home@.@prefix@_deleting', attach);

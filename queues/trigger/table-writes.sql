@@ -231,34 +231,49 @@ LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
   IF @batch@ OPERATOR(pg_catalog.<>) '' THEN
     PERFORM @home@.@prefix@_record_batch(TG_RELID);
-  ELSIF TG_OP OPERATOR(pg_catalog.=) 'DELETE' AND NOT @is_serializable@
-        AND pg_catalog.concat(pg_catalog.current_setting('@cache@_takes', true))
-            OPERATOR(pg_catalog.=) '' THEN
+  END IF;
+  IF TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN
+    DECLARE
+      unused pg_catalog.text;
     BEGIN
-      PERFORM @home@.@prefix@_forget_deleted(TG_RELID);
-    EXCEPTION WHEN OTHERS OR assert_failure THEN
+      -- The statement may have waited for a requeue, and has then deleted that job unchecked.
+      IF pg_catalog.current_setting('@cache@_skips_rows', true) OPERATOR(pg_catalog.=) 'on' THEN
+        unused := pg_catalog.set_config('@cache@_skips_rows', '', true);
+        @check_fence@;
+      END IF;
+      IF NOT @is_serializable@
+         AND pg_catalog.concat(pg_catalog.current_setting('@cache@_takes', true)) OPERATOR(pg_catalog.=) '' THEN
+        PERFORM @home@.@prefix@_forget_deleted(TG_RELID);
+      END IF;
+    EXCEPTION WHEN SQLSTATE 'QL002' THEN
+      RAISE;
+    WHEN OTHERS OR assert_failure THEN
       NULL;
     END;
   END IF;
   RETURN NULL;
 END $$;
 
--- Turns the row trigger off for a DELETE that cannot teach anything.
+-- Turns the row trigger off for one DELETE, if that cannot teach anything and its worker has no fence.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_deleting() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+  unused pg_catalog.text;
 BEGIN
-  IF @ignores_endings@ THEN
-    RETURN NULL;
-  END IF;
-  BEGIN
-    IF pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:') THEN
-      PERFORM @home@.@prefix@_knows_endings(TG_ARGV[0]);
-    ELSE
-      PERFORM pg_catalog.set_config('@cache@_finishes', TG_ARGV[0], true);
+  IF @ignores_endings@ IS NOT TRUE
+     AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:') THEN
+    IF NOT @home@.@prefix@_knows_endings(TG_ARGV[0]) THEN
+      RETURN NULL;
     END IF;
-  EXCEPTION WHEN OTHERS OR assert_failure THEN
-    NULL;
-  END;
+  END IF;
+  IF @may_be_fenced@ THEN
+    IF @home@.@prefix@_fenced_worker() IS NOT NULL THEN
+      RETURN NULL;
+    END IF;
+  END IF;
+  unused := pg_catalog.set_config('@cache@_skips_rows', 'on', true);
+  RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
   RETURN NULL;
 END $$;
 

@@ -173,6 +173,9 @@ a.taken_at + least(5 * 2 ^ least(a.deaths, 10), 3600) * interval '1 second'
 -- Define: attempt_holders
 (SELECT holders FROM @home@.@records@ WHERE id = judged_id::@id_type@)::text[]
 
+-- Define: attempt_takers
+@home@.@prefix@_job_takers(judged_id)
+
 -- A recurring task keeps its key. A run that has ended by itself since a stop resets the count.
 -- Define: counts_as_overrun
 NOT EXISTS (SELECT FROM @home@.@records@ AS a

@@ -77,7 +77,8 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
     briefing.suggestions.push_back(
         {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});
   }
-  if (job->state == "unknown" && !job->worker.host.empty() && !job->has_live_holder) {
+  if (job->state == "unknown" && !job->worker.host.empty() && !job->has_live_holder &&
+      !stop_suggestion(*job)) {
     briefing.suggestions.push_back({"If the whole host is gone",
                                     "requeue",
                                     {job->kind},

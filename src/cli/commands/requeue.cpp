@@ -95,7 +95,28 @@ std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptio
   return items;
 }
 
-bool confirm_requeue(const std::vector<RequeueItem>& items, const Consent& consent) {
+// Each worker is described once. With --yes, only one that may be alive is worth the query.
+void announce_fences(Connection& connection, const std::vector<RequeueItem>& items,
+                     const Consent& consent) {
+  std::set<std::string> workers;
+  for (const RequeueItem& item : items) {
+    const oncall::Job& job = item.job;
+    if (!item.is_eligible() || (consent.yes && !job.needs_force)) continue;
+    if (job.worker.tagged ? !workers.insert(job.worker.facts.incarnation).second
+                          : !job.has_live_holder)
+      continue;
+    for (const std::string& notice : oncall::fence_notices(connection, job)) {
+      if (consent.yes) {
+        log::warn("{}", printable(notice));
+      } else {
+        fmt::print(stderr, "{}\n", printable(notice));
+      }
+    }
+  }
+}
+
+bool confirm_requeue(Connection& connection, const std::vector<RequeueItem>& items,
+                     const Consent& consent) {
   std::int64_t eligible = 0;
   for (const RequeueItem& item : items) {
     if (!item.is_eligible()) continue;
@@ -109,6 +130,7 @@ bool confirm_requeue(const std::vector<RequeueItem>& items, const Consent& conse
                                      own.empty() ? "" : " (the queue has " + own + ")",
                                      age_text(job), oncall::ago(job.check_age), job.reason)));
   }
+  announce_fences(connection, items, consent);
   return eligible > 0 &&
          agreed(consent,
                 fmt::format("requeue {}; a job whose worker is still running would run twice",
@@ -172,8 +194,11 @@ void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueO
       continue;
     }
     std::string why = oncall::rejection_text(result);
-    if (result == "alive" || result == "unchecked") why += "; --force overrides this";
-    if (result == "alive") why += ", and --stop-worker stops the worker first";
+    if (result == "alive" || result == "unchecked") {
+      why += oncall::stop_suggestion(job)
+                 ? "; --stop-worker stops the worker, and then requeues the job"
+                 : "; once you have stopped the worker, --force overrides this";
+    }
     if (const std::string hint = oncall::id_hint(job.id); job.attempt.empty() && !hint.empty())
       why += ". " + hint;
     fmt::print("{} {}{}\n", printable(job.id), result,
@@ -197,7 +222,7 @@ int requeue_jobs(const RequeueOptions& options) {
     log::warn("no listed job of kind {} names host {}; see ql3 status", options.kind,
               printable(options.host));
   }
-  const bool confirmed = confirm_requeue(items, options.consent);
+  const bool confirmed = confirm_requeue(connection, items, options.consent);
   try {
     if (confirmed) requeue_eligible(connection, items, options);
   } catch (const StoreError&) {

@@ -13,6 +13,7 @@
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
 #include "cli/findings/jobs.hpp"
+#include "cli/findings/late_workers.hpp"
 #include "cli/findings/waiting.hpp"
 
 namespace ql3::cli::findings {
@@ -342,6 +343,7 @@ class Examination {
         fleets_.push_back({kind, read_fleet(reader, queue), supervision_[kind], {}});
         if (counts_.contains(kind)) fleets_.back().running = counts_[kind]->groups;
         examine_running_option(reader, queue);
+        add_all(examine_late_workers(fleets_.back(), read_lost_jobs(reader, queue), sessions_));
         add_all(examine_deploys(reader, queue));
         add_all(examine_timeouts(reader, queue, fleets_.back().fleet, sessions_));
       });

@@ -167,7 +167,9 @@ std::string summary_of_unlisted(Connection& connection, const std::string& kind,
 
 std::optional<Suggestion> stop_suggestion(const Job& job) {
   const bool lacks_child = job.worker.facts.incarnation_state == "child_missing";
-  if (!lacks_child && (job.state != "alive" || !job.worker.tagged)) return std::nullopt;
+  const bool is_live = job.state == "alive" || (job.state == "unchecked" &&
+                                                job.worker.facts.incarnation_state == "running");
+  if (!lacks_child && !(is_live && job.worker.tagged)) return std::nullopt;
   Suggestion stop{
       lacks_child ? "To recover the job" : "If the job is stuck",
       "requeue",
@@ -180,7 +182,8 @@ std::optional<Suggestion> stop_suggestion(const Job& job) {
 std::vector<Suggestion> suggestions_for(const Job& job) {
   std::vector<Suggestion> all;
   if (const auto stop = stop_suggestion(job)) all.push_back(*stop);
-  if (job.state == "alive" || (job.has_live_holder && job.state != "parked")) return all;
+  const bool has_live_worker = job.has_live_holder || !all.empty();
+  if (job.state == "alive" || (has_live_worker && job.state != "parked")) return all;
   if (job.state == "parked") {
     all.push_back({"To have it checked again",
                    "release",

@@ -143,8 +143,7 @@ std::vector<std::string> QueueFacts::fenced_workers(const std::string& kind,
         FROM @home@.@prefix@_fences AS f
         JOIN @home@.@prefix@_incarnations AS i ON i.id = f.incarnation
        WHERE f.job_key LIKE @job@
-         AND i.released_at IS NULL
-         AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days'))";
+         AND i.released_at IS NULL)";
   std::vector<std::string> workers;
   with_queue(kind, [&](const presets::Queue& queue) {
     if (!reader_.has_table(queue, "fences")) return;

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
@@ -53,6 +53,31 @@ std::string result_in(const nlohmann::json& reply) {
   return result != reply.end() && result->is_string() ? result->get<std::string>() : "stale";
 }
 
+StopReply stop_plan_in(const nlohmann::json& reply) {
+  if (!reply.contains("worker")) return {result_in(reply)};
+  return {result_in(reply),
+          fmt::format("{} on {} (PID {})", reply.value("worker", ""), reply.value("host", ""),
+                      reply.value("pid", 0)),
+          reply.value("other_jobs", std::vector<std::string>()),
+          reply.value("other_count", 0),
+          reply.value("others_fail", false),
+          reply.value("others_lose_attempt", false),
+          reply.value("stoppable", true)};
+}
+
+std::string fence_notice(const StopReply& plan) {
+  std::string text = fmt::format(
+      "Worker {} {}. {}", plan.worker,
+      plan.is_stoppable ? "will be stopped if it is still running, with a grace period of 5 s"
+                        : "will take no more jobs. Restart it, because its ql3 run has not asked "
+                          "for stop requests",
+      other_jobs_text(plan));
+  if (plan.other_jobs.empty()) return text;
+  text += fmt::format(" Other jobs: {}", fmt::join(plan.other_jobs, " "));
+  const auto unlisted = plan.other_count - std::ssize(plan.other_jobs);
+  return unlisted > 0 ? fmt::format("{} and {} more", text, unlisted) : text;
+}
+
 }  // namespace
 
 WorkerStop::WorkerStop(Connection& control, Job job) : control_(control), job_(std::move(job)) {
@@ -83,15 +108,12 @@ StopReply WorkerStop::request(const std::string& reason, Milliseconds grace, boo
     text = call_queue(json_text(call), reason);
   }
   const auto reply = nlohmann::json::parse(text);
-  if (!reply.contains("worker")) return {result_in(reply)};
-  request_ = reply.value("request", "");
-  return {result_in(reply),
-          fmt::format("{} on {} (PID {})", reply.value("worker", ""), reply.value("host", ""),
-                      reply.value("pid", 0)),
-          reply.value("other_jobs", std::vector<std::string>()),
-          reply.value("other_count", 0),
-          reply.value("others_fail", false),
-          reply.value("others_lose_attempt", false)};
+  StopReply plan = stop_plan_in(reply);
+  if (!plan.worker.empty()) request_ = reply.value("request", "");
+  if (const auto fenced = reply.find("fenced"); fenced != reply.end()) {
+    for (const nlohmann::json& each : *fenced) plan.fenced.push_back(stop_plan_in(each));
+  }
+  return plan;
 }
 
 std::string WorkerStop::progress() {
@@ -154,6 +176,21 @@ std::string other_jobs_text(const StopReply& reply) {
   return fmt::format(
       "The worker has {}. Any that outlasts the grace period is interrupted, and {}.",
       counted(reply.other_count, "other job"), fate);
+}
+
+std::vector<std::string> fence_notices(Connection& control, const Job& job) {
+  constexpr const char* general =
+      "A worker that is still running under ql3 run will be stopped, if its queue has the fence.";
+  StopReply reply;
+  try {
+    reply = WorkerStop(control, job).check();
+  } catch (const StoreError&) {
+    return {general};  // The requeue itself may still be possible.
+  }
+  if (reply.result == "paused" || reply.result == "parked") return {general};
+  std::vector<std::string> notices(reply.fenced.size());
+  std::ranges::transform(reply.fenced, notices.begin(), fence_notice);
+  return notices;
 }
 
 }  // namespace ql3::cli::oncall

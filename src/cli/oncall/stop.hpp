@@ -23,6 +23,9 @@ struct StopReply {
   std::int64_t other_count = 0;
   bool others_fail = false;          // --on-death fail, or a table without --requeue
   bool others_lose_attempt = false;  // ql3 does not know how the table counts attempts
+  bool is_stoppable = true;          // its wrapper takes requests
+  // After a check: the workers that a requeue without this stop would fence, and so stop too.
+  std::vector<StopReply> fenced = {};
 };
 
 class WorkerStop {
@@ -53,5 +56,7 @@ class WorkerStop {
 std::string stop_result_text(const std::string& result);
 // What the stop does to the worker's other jobs, as a sentence.
 std::string other_jobs_text(const StopReply& reply);
+// What a requeue does to the workers that may still run this job, with one paragraph for each.
+std::vector<std::string> fence_notices(Connection& control, const Job& job);
 
 }  // namespace ql3::cli::oncall

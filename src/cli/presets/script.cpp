@@ -189,7 +189,7 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"columns", fmt::format("{}", fmt::join(preset.columns, ", "))},
       {"max_deaths", max_deaths},
       {"trust_pooler", settings.trust_pooler ? "true" : "false"},
-      {"has_fence", settings.has_fence ? "true" : "false"},
+      {"has_fence", settings.has_fence && queue.preset.form == Form::trigger ? "true" : "false"},
       {"stall_limit", interval_or_null(settings.restart_stalled)},
       {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {

@@ -48,11 +48,40 @@ ExitProgress record_exit_in(const IncarnationTable& listed, const Incarnation& e
   return progress;
 }
 
+// A worker can crash on its fence before the wrapper has seen the stop. Its other queues must learn
+// of that stop before the exit, so that they spare its jobs too. Returns whether it was fenced.
+bool share_fence(Registry& registry, TableGroup tables) {
+  const auto ask_each = [&](const auto& ask) {
+    for (const IncarnationTable& table : tables) {
+      try {
+        if (table.trusted && table.has_stops) ask(table);
+      } catch (const StoreError& error) {
+        // A queue that is damaged, or closed to this role, must not hold up the exit record.
+        if (is_connection_failure(error)) throw;
+      }
+    }
+  };
+  bool is_fenced = false;
+  ask_each([&](const IncarnationTable& table) {
+    is_fenced = is_fenced || (table.has_revision_6 && registry.is_fenced(table.name));
+  });
+  if (!is_fenced) return false;
+  StopRequests unused;
+  ask_each([&](const IncarnationTable& table) {
+    registry.take_stops({&table, 1}, true, {}, unused);
+  });
+  return true;
+}
+
+// `was_fenced` is given only for the wrapper's own worker.
 ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status,
-                                    std::optional<Clock::Time> shutdown_until = {}) {
+                                    std::optional<Clock::Time> shutdown_until = {},
+                                    std::atomic<bool>* was_fenced = nullptr) {
   try {
     ExitProgress least = ExitProgress::complete;
-    for (const IncarnationTable& table : registry.tables()) {
+    const std::vector<IncarnationTable> tables = registry.tables();
+    if (was_fenced != nullptr && share_fence(registry, tables)) *was_fenced = true;
+    for (const IncarnationTable& table : tables) {
       if (!table.trusted) continue;
       least = std::min(least, record_exit_in(table, ended, registry, wait_status, shutdown_until));
     }
@@ -119,13 +148,14 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   const bool is_kept = !handed_over && state.note_exit(end.wait_status);
 
   std::atomic<ExitProgress> progress = ExitProgress::unrecorded;
+  std::atomic<bool> was_fenced = false;
   // Connecting and resolving a host name cannot be interrupted, so this runs on a thread.
   const auto record = [&] {
     const bool retry = end.acquire();
     for (Milliseconds delay(10);; delay = std::min(delay * 2, Milliseconds(250))) {
       progress = handed_over ? give_up_leases(registry)
                              : record_exit_everywhere(launch.self, registry, end.wait_status,
-                                                      end.shutdown_until);
+                                                      end.shutdown_until, &was_fenced);
       if (progress == ExitProgress::complete || progress == ExitProgress::rejected) break;
       if (progress == ExitProgress::unrecorded && !retry) break;
       std::this_thread::sleep_for(delay);
@@ -150,7 +180,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     log::warn("sessions of {} may still be active; another wrapper will release its jobs",
               launch.self.tag);
   }
-  unit.exit_like_worker(end.wait_status, end.needs_restart);
+  unit.exit_like_worker(end.wait_status, end.needs_restart || (was_fenced && !end.shutdown_until));
 }
 
 void record_predecessors(const Launch& launch, Registry& registry) {

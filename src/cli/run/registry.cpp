@@ -39,21 +39,19 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        OR home.nspname = ANY (pg_catalog.current_schemas(false))
           AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE'),
        c.oid,
-       EXISTS (SELECT FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_stop')::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
-       EXISTS (SELECT FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_witness')::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
-       c.reltuples > 10000, {},
-       EXISTS (SELECT FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -13) || '_tag_in')::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner),
-       EXISTS (SELECT FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -1) || '_shutdown')::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner)
+       '_incarnation_stop' = ANY (suffixes), '_incarnation_witness' = ANY (suffixes),
+       c.reltuples > 10000, {}, '_tag_in' = ANY (suffixes),
+       '_incarnation_shutdown' = ANY (suffixes), '_incarnation_fenced' = ANY (suffixes)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+ CROSS JOIN LATERAL (
+       SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
+         FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
+                      ('_incarnation_shutdown'), ('_incarnation_fenced')) AS wanted (suffix)
+        WHERE (SELECT true FROM pg_catalog.pg_proc
+                WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
+                  AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
+       ) AS functions (suffixes)
  CROSS JOIN LATERAL (
        SELECT s.oid, s.nspname FROM pg_catalog.pg_namespace AS s
         WHERE s.oid = n.oid
@@ -165,7 +163,7 @@ std::vector<IncarnationTable> Registry::tables() {
     if (result.boolean(row, 1)) trusted_.insert(oid);
     found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
                      result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
-                     result.boolean(row, 7), result.boolean(row, 8)});
+                     result.boolean(row, 7), result.boolean(row, 8), result.boolean(row, 9)});
     seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
   return found;
@@ -240,7 +238,7 @@ void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_fo
       continue;
     }
     const std::string job = ascii_text(clean_text(result.text(row, 1), 255));
-    std::string reason = fmt::format("an operator is requeueing job {}", job);
+    std::string reason = fmt::format("job {} is being requeued", job);
     if (result.is_null(row, 3)) {
       into.is_restart = true;
       reason = "it took no due job within --restart-stalled";
@@ -249,6 +247,10 @@ void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_fo
     }
     into.stops.push_back({reason, Milliseconds(result.integer(row, 2))});
   }
+}
+
+bool Registry::is_fenced(const std::string& table) {
+  return call(table, "fenced($1::text)", {launch_.self.tag}).boolean(0, 0);
 }
 
 Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {

@@ -1,4 +1,7 @@
-"""The fence: once ql3 has taken a job from a worker that may be alive, that worker cannot change it."""
+"""The fence: a worker from which ql3 has taken a job cannot change it, takes no other, and is stopped.
+
+Each late worker also has the jobs of OTHERS, of which the second is in its last attempt.
+"""
 
 import concurrent.futures
 import re
@@ -7,31 +10,18 @@ from pathlib import Path
 
 import psycopg2
 from presets.queues import QUEUES
-from suite import needs_trigger, only, scenario, send, until
+from release import build_cli
+from suite import needs_trigger, only, only_tables, scenario, send, until
 from suite.sessions import WRITES, SessionWorker
 from wrapped import start_pooler
+
+from scenarios.findings import checks
 
 FENCED = "QL002"
 PRESETS = {queue.kind: queue for queue in QUEUES}
 OPERATOR = '{"operator": "ops"}'
-# What any worker's maintenance does to a job: the statement that gives it the right state, and the worker's.
-UPKEEP = {
-    "graphile_worker": [("UPDATE _private_jobs SET key = 'k'", "UPDATE _private_jobs SET key = NULL, attempts = max_attempts")],
-    "oban": [("UPDATE oban_jobs SET state = 'retryable'", "UPDATE oban_jobs SET state = 'available'"),
-             ("UPDATE oban_jobs SET state = 'executing'", "UPDATE oban_jobs SET state = 'available'"),
-             ("UPDATE oban_jobs SET state = 'completed'", "DELETE FROM oban_jobs")],
-    "pg_boss": [("UPDATE job SET state = 'active', started_on = now() - interval '2 days'", "DELETE FROM job")],
-    "procrastinate": [("WITH w AS (INSERT INTO procrastinate_workers DEFAULT VALUES RETURNING id)"
-                       " UPDATE procrastinate_jobs SET worker_id = w.id FROM w", "DELETE FROM procrastinate_workers"),
-                      ("UPDATE procrastinate_jobs SET status = 'cancelled'", "DELETE FROM procrastinate_jobs")],
-    "river": [("UPDATE river_job SET state = 'retryable'", "UPDATE river_job SET state = 'available'"),
-              ("UPDATE river_job SET state = 'running'", "UPDATE river_job SET kind = kind"),
-              ("UPDATE river_job SET state = 'running'",
-               """UPDATE river_job SET state = 'retryable', errors = errors || '{"error": "Stuck job rescued by JobRescuer"}'::jsonb"""),
-              ("UPDATE river_job SET state = 'completed', finalized_at = now()", "DELETE FROM river_job")],
-    "solid_queue": [("SELECT", "INSERT INTO solid_queue_failed_executions (job_id, error, created_at)"
-                               " SELECT id, 'SolidQueue::Processes::ProcessPrunedError', now() FROM solid_queue_jobs")],
-    "tasks": [("UPDATE tasks SET status = 'done'", "DELETE FROM tasks")]}
+OTHERS = ("short", "last")
+QUICK = ("--no-freeze", "--lease", "6s")
 
 
 class Late(SessionWorker):
@@ -80,43 +70,115 @@ def requeue(site, job, evidence=OPERATOR, session=None):
     assert (session or site.db).value(f"SELECT {site.own('requeue')}(%s, %s, %s, 'not_running', %s)", site.ids[job], run, lost_at, evidence)
 
 
-def late_worker(site, *other_jobs, evidence=OPERATOR):
-    """A worker whose job "job" has been requeued."""
-    site.add("job", *other_jobs)
+def add_others(site, suffix=""):
+    names = [job + suffix for job in OTHERS]
+    site.add(*names)
+    if site.source.last_attempt:
+        site.last_attempt(names[1])
+    return names
+
+
+def busy_session(site, job="job", suffix=""):
+    site.add(job)
     worker = Late(site)
-    worker.take("job")
+    for each in (job, *add_others(site, suffix)):
+        worker.take(each)
+    return worker
+
+
+def late_worker(site, evidence=OPERATOR):
+    """A worker whose job "job" has been requeued."""
+    worker = busy_session(site)
     requeue(site, "job", evidence)
     return worker
 
 
+def stop_requests(worker):
+    """The jobs for which its wrapper would now stop it."""
+    return [job for (job,) in worker.site.db.rows(f"SELECT job FROM {worker.site.own('incarnation_stop')}(%s, false)", worker.tag)]
+
+
+def spared_state(site):
+    """Of the job in its last attempt. A table cannot give an attempt back."""
+    return "failed" if site.source.is_table and site.source.last_attempt else "waiting"
+
+
+def crashes(site, worker, suffix=""):
+    """The worker ends one of its other jobs, and dies with the second."""
+    short, last = (job + suffix for job in OTHERS)
+    site.same(outcome(worker.finish, short), None, "the worker can end another job")
+    worker.die()
+    requeue(site, last, '{"ended": "exited"}')
+    site.same((site.state(last), site.outcome.deaths().get(site.ids[last], (0,))[0]), (spared_state(site), 0), "its last job is spared")
+    works(site, Late(site), f"later{suffix}")
+
+
+def works(site, worker, job="later"):
+    site.add(job)
+    site.same([outcome(worker.take, job), outcome(worker.finish, job)], [None, None], "the queue works")
+
+
+def carries_on(site, worker):
+    site.same([stop_requests(worker), *(outcome(worker.finish, job) for job in OTHERS)], [[], None, None],
+              "the worker is not stopped, and ends its other jobs")
+    works(site, worker)
+
+
+def busy_worker(site, **options):
+    """A real worker, and its other jobs."""
+    site.add("job")
+    others = add_others(site) if site.source.has_slots else []
+    return site.hold("first", "job", *others, **options), others
+
+
+def force(site, *options):
+    return site.ql3("requeue", site.kind, site.ids["job"], "--force", "--reason", "it hangs", *(options or ("--yes",)))
+
+
+def others_run_again(site, others):
+    if not others:
+        return
+    until(lambda: "running" not in map(site.state, others), "the recovery of the other jobs")
+    site.same([site.state(job) for job in others], ["waiting", spared_state(site)], "the other jobs are spared")
+    waiting = [job for job in others if site.state(job) == "waiting"]
+    site.hold("third", *waiting)
+    site.finish(*waiting)
+    site.same([site.starts(job) for job in waiting], [["first", "third"]] * len(waiting), "each runs again, without an overlap")
+
+
 in_one_mode = only("supervise", because="no supervisor takes part")
+in_any_source = only("tasks", because="this rule does not depend on the source")
 
 
 def late_run(site, *endings):
+    """The wrapper is held until the late run has ended, so that the worker meets the fence before its stop."""
     site.supervise()
-    first = site.hold("first", "job")
-    tag = site.incarnation(first, "left(id, 20)")
-    site.ql3("requeue", site.kind, site.ids["job"], "--force", "--reason", "it hangs", "--yes")
+    first, others = busy_worker(site, options=QUICK)
+    site.await_renewal(first)
+    tag, keeper = site.incarnation(first, "left(id, 20)"), first.tree()[1:2]
+    send(keeper, signal.SIGSTOP)
+    force(site)
     second = site.hold("second", "job")
     send(second.tree()[2:], signal.SIGSTOP)
     site.add("next")
     for ending in endings:
         (site.folder / f"job.{ending}").touch()
 
-    def refusal():
-        return re.search(f"ERROR: +worker {tag} .*\n.*DETAIL:.*", Path(site.server.log).read_text(encoding="utf-8"))
-
-    # Some libraries compare the attempt themselves, and then go on to their next job.
-    until(lambda: refusal() or site.starts("next"), "the end of the late run")
-    if first.poll() is None:
-        first.kill()
-    (site.folder / "job.finish").unlink()
-    site.same((site.state("job"), site.listed("job", "incarnation")), ("running", (site.incarnation(second, "id"),)),
-              "the job is still that of the second run")
-    if refusal():
-        site.has(refusal()[0], "because an operator requeued it", "the server's log has the worker and the reason")
+    # Some libraries compare the attempt themselves, and are refused their next job.
+    refusal = until(lambda: re.search(f"ERROR: +worker {tag} .*\n.*DETAIL:.*", Path(site.server.log).read_text(encoding="utf-8")),
+                    "the end of the late run")
+    site.has(refusal[0], "because an operator requeued it", "the server's log has the worker and the reason")
+    send(keeper, signal.SIGCONT)
+    site.ok(first.wait(120) != 0, "the wrapper exits with a failure, so that its manager restarts it")
+    for ending in endings:
+        (site.folder / f"job.{ending}").unlink()
+    site.same((site.state("job"), site.listed("job", "incarnation"), site.starts("next")),
+              ("running", (site.incarnation(second, "id"),), []), "the job is still that of the second run, and no other was taken")
+    (site.folder / "next.finish").touch()
+    others_run_again(site, others)
     second.kill()
-    site.ok(until(lambda: site.state("job") == "waiting", "the requeue"), "the job comes back when the second worker dies")
+    site.ok(until(lambda: site.listed("job", "incarnation") != (site.incarnation(second, "id"),), "the requeue"),
+            "the job comes back when the second worker dies")
 
 
 @scenario(needs_trigger, ci=["river"])
@@ -129,33 +191,98 @@ def late_run_fails(site):
     late_run(site, "fail", "finish")
 
 
+@scenario(needs_trigger, ci=["pg_boss"])
+def forced_worker_is_stopped(site):
+    site.supervise()
+    first, others = busy_worker(site, options=QUICK)
+    site.await_renewal(first)
+    refusal = site.ql3("requeue", site.kind, site.ids["job"], "--reason", "it hangs", "--yes", codes=(1,))
+    site.ok("--stop-worker" in refusal and "--force" not in refusal, "the advice for a live worker is to stop it", refusal)
+    plan = force(site, "--dry-run")
+    site.ok("will be stopped" in plan and {site.ids[job] for job in others} <= set(plan.partition("Other jobs:")[2].split()),
+            "the confirmation announces the stop, and lists the other jobs", plan)
+    force(site)
+    site.same(site.state("job"), "waiting", "the job is requeued at once")
+    site.ok(first.wait(120) != 0, "the worker is stopped")
+    (site.folder / "job.finish").touch()
+    others_run_again(site, others)
+
+
+@scenario(in_any_source, ci=["tasks"])
+def crash_spares_other_queues(site):
+    site.db.rows("CREATE TABLE reports (id int PRIMARY KEY, status text); INSERT INTO reports VALUES (1, 'queued')")
+    site.ql3("attach", "--table", "reports", "--running", "status = 'running'", "--requeue", "status = 'queued'", "--fail", "status = 'failed'",
+             "--max-deaths", "1", "--yes", *(("--install-only",) if site.mode == "watch" else ()))
+    install(site)
+    site.supervise()
+    first, others = busy_worker(site, options=("--no-freeze", "--lease", "1h"))
+    site.await_renewal(first)
+    session = site.connect(application_name=site.incarnation(first, "left(id, 20)"))
+    session.rows("UPDATE reports SET status = 'running'")
+    session.connection.close()
+    force(site)
+    first.kill()
+    site.same(until(lambda: site.db.value("SELECT nullif(status, 'running') FROM reports"), "the recovery"), "queued",
+              "the job in another table is charged no death")
+    (site.folder / "job.finish").touch()
+    others_run_again(site, others)
+
+
+@scenario(in_any_source)
+def wrapper_is_too_old_to_stop(site):
+    site.supervise()
+    first, others = busy_worker(site, options=QUICK, program=build_cli("eea99a7"))
+    site.has(force(site), "Restart it", "the command does not promise a stop")
+    site.hold("second", "job")
+    site.ok(until(lambda: "fenced_worker" in checks(site, "fail"), "the finding", pause=3), "doctor fails after the grace period")
+    first.kill()
+    others_run_again(site, others)
+
+
+@scenario(only("tasks", "tasks_no_trigger", "river_no_trigger", because="this rule does not depend on the source"))
+def unfenced_job_runs_twice(site):
+    site.supervise(attach=("--no-fence",) if site.source.has_trigger else ())
+    first, others = busy_worker(site, options=QUICK)
+    site.await_renewal(first)
+    site.ok("will be stopped" not in force(site), "the command announces no stop")
+    site.hold("second", "job")
+    until(lambda: "runs_twice" in checks(site, "fail"), "the finding", pause=1)
+    site.finish("job", *others)
+    site.same((first.poll(), "stopping the worker" in first.output(), checks(site, "fail")), (None, False, {}),
+              "the worker is not stopped, and the finding ends with the job")
+
+
 @scenario(needs_trigger, in_one_mode, ci=["graphile_worker", "pg_boss", "tasks"])
 def late_writes_are_refused(site):
     install(site)
     site.db.rows("CREATE TABLE public.results (job text)")
-    first = late_worker(site, "other", evidence='{"pod": "web-1"}')
-    site.same(outcome(first.finish, "job"), FENCED, "the waiting job cannot be ended")
+    first = late_worker(site, evidence='{"pod": "web-1"}')
+    site.add("new")
+    site.same([outcome(first.finish, "job"), outcome(first.take, "job"), outcome(first.take, "new")], [FENCED] * 3,
+              "the worker can neither end the waiting job nor take one")
     second = Late(site)
     second.take("job")
     first.db.rows("BEGIN; INSERT INTO public.results VALUES ('job')")
     site.same([outcome(first.finish, "job"), outcome(first.db.rows, "COMMIT"), outcome(first.delete, "job")], [FENCED, None, FENCED],
               "nor can the second run's be ended or deleted")
     site.same((site.state("job"), site.db.rows("TABLE public.results")), ("running", []), "the late result is rolled back")
-    site.same([outcome(first.take, "other"), outcome(first.finish, "other"), outcome(second.finish, "job")], [None] * 3,
-              "both workers run their own jobs")
+    site.same(outcome(second.finish, "job"), None, "the second run ends")
+    if site.source.is_table:
+        site.same(outcome(first.take_over, "short"), None, "the worker can renew its lock on another job")
+    crashes(site, first)
 
 
 @scenario(needs_trigger, in_one_mode, ci=["laravel", "solid_queue"])
 def write_waits_for_the_requeue(site):
     install(site)
     levels = ("read committed", "repeatable read", "serializable")
-    site.add(*levels, *(f"before {level}" for level in levels))
+    site.add(*(f"before {level}" for level in levels))
     supervisor = site.connect()
     for level in levels:
-        worker = Late(site)
+        worker = busy_session(site, level, suffix=level)
+        works(site, worker, f"first {level}")
         worker.db.rows("SELECT set_config('default_transaction_isolation', %s, false)", level)
         pid = worker.db.connection.get_backend_pid()
-        worker.take(level)
         supervisor.rows("BEGIN")
         requeue(site, level, session=supervisor)
         worker.take(f"before {level}")  # this finds no fence yet, and must not rely on that
@@ -165,37 +292,51 @@ def write_waits_for_the_requeue(site):
             supervisor.rows("COMMIT")
         site.ok(late.result() in (FENCED, *(("40001",) if level != levels[0] else ())), f"{level}: the write fails", late.result())
         site.same((outcome(worker.finish, level), site.state(level)), (FENCED, "waiting"), f"{level}: and so does its retry")
+        crashes(site, worker, suffix=level)
 
 
-@scenario(needs_trigger, in_one_mode, ci=["tasks"])
-def job_is_taken_again(site):
+@scenario(needs_trigger, in_one_mode, ci=["oban"])
+def silent_wrapper_returns(site):
     install(site)
     worker = late_worker(site)
-    site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the worker ends a job that it has taken again")
+    site.db.rows(f"UPDATE {site.own('stops')} SET requested_at = now() - interval '8 days';"
+                 f"UPDATE {site.own('fences')} SET fenced_at = now() - interval '8 days'; DELETE FROM {site.own('incarnations')}")
+    busy_session(site, "lost", suffix=" lost")
+    for job in "lost", "short lost":
+        requeue(site, job, '{"pod": "web-1"}')
+    site.same(site.outcome.deaths()[site.ids["short lost"]][0], 1, "a fence does not spare the other jobs of a lost pod")
+    worker.call("register(%s, '1 hour', 'elsewhere', 1, '9 days', false)", worker.tag)
+    site.same([outcome(worker.finish, "job"), stop_requests(worker)], [FENCED, [site.ids["job"]]], "the fence and the stop have waited")
+    crashes(site, worker)
+
+
+@scenario(only_tables, in_one_mode, ci=["tasks"])
+def editor_is_left_alone(site):
+    install(site)
+    taker, editor, usurper = busy_session(site, suffix=" of the taker"), busy_session(site, "own"), Late(site)
+    editor.edit("job")
+    editor.edit("job")  # changes nothing
+    usurper.take_over("job")
+    requeue(site, "job")
+    site.same([stop_requests(each) for each in (taker, usurper)], [[site.ids["job"]]] * 2, "both workers that took the job are stopped")
+    site.same([outcome(each.delete, "job") for each in (taker, usurper, editor)], [FENCED, FENCED, None], "only they are fenced")
+    carries_on(site, editor)
+    crashes(site, taker, suffix=" of the taker")
 
 
 @scenario(needs_trigger, ci=["oban"])
 def presumed_worker_takes_no_job(site):
     site.supervise()
-    site.add("job", "other")
-    worker = Late(site)
-    worker.take("job")
+    worker = busy_session(site)
     site.db.rows(f"UPDATE {site.own('incarnations')} SET presume_after = '12 s', presumed_at = now(), presumed_by = 'silent',"
                  " presumed_on = pg_postmaster_start_time()")
-    site.await_state("job", "waiting")
-    site.same([outcome(worker.finish, "job"), outcome(worker.take, "job"), outcome(worker.take, "other")], [FENCED] * 3,
-              "the worker can neither end its job nor take one")
+    until(lambda: "running" not in map(site.state, ("job", *OTHERS)), "the recovery")
+    site.add("new")
+    site.same([outcome(worker.finish, "job"), outcome(worker.finish, "short"), outcome(worker.take, "job"), outcome(worker.take, "new")],
+              [FENCED] * 4, "the worker can neither end its jobs nor take one")
+    site.same(site.state("last"), "failed" if site.source.last_attempt else "waiting", "a presumption is a death for each job")
     site.has(site.ql3("explain", site.kind, site.ids["job"]), f"is fenced: worker {worker.tag}", "ql3 explain reports the fence")
     site.same(outcome(Late(site).take, "job"), None, "another worker takes the job")
-
-
-@scenario(only(*UPKEEP, because="the queue's workers run no maintenance"), in_one_mode, ci=["procrastinate", "river"])
-def upkeep_is_not_refused(site):
-    install(site)
-    worker, other = late_worker(site), Late(site)
-    for before, statement in UPKEEP[site.kind]:
-        other.db.rows(before)
-        site.same(outcome(worker.db.rows, statement), None, statement)
 
 
 @scenario(needs_trigger, in_one_mode)
@@ -209,6 +350,8 @@ def inherited_tag_is_not_refused(site):
     heir.db.connection = psycopg2.connect(host=pooler.host, port=pooler.port, user="app", dbname=site.database, application_name=worker.tag)
     heir.db.connection.autocommit = True
     site.same(outcome(heir.delete, "job"), None, "a tag that a pooler has set may be another client's")
+    site.admin.rows("SELECT pg_terminate_backend(%s)", heir.db.value("SELECT pg_backend_pid()"))
+    crashes(site, worker)
 
 
 @scenario(needs_trigger, in_one_mode)
@@ -218,20 +361,34 @@ def fault_lets_the_write_pass(site):
     site.admin.rows(f"BEGIN; LOCK TABLE {site.own('fences')}")
     site.same(outcome(worker.delete, "job"), None, "the fences are locked")
     site.admin.rows(f"DROP TABLE {site.own('fences')}; COMMIT")
-    site.add("other")
-    site.same([outcome(worker.take, "other"), outcome(worker.delete, "other")], [None, None], "the fences are dropped")
+    site.same([outcome(worker.finish, "last"), outcome(worker.delete, "short")], [None, None], "the fences are dropped")
+    works(site, worker)
     site.has(site.ql3("doctor", codes=(1,)), "_fence", "ql3 doctor reports that")
 
 
 @scenario(needs_trigger, in_one_mode)
 def fence_is_turned_off(site):
     install(site)
-    worker = late_worker(site, "other")
+    worker = late_worker(site)
     install(site, "--no-fence")
     install(site)
-    worker.take("other")
-    requeue(site, "other")
-    site.same([outcome(worker.delete, job) for job in ("job", "other")], [None, None], "the option lasts, and lifts an earlier fence")
+    site.add("new")
+    worker.take("new")
+    requeue(site, "new")
+    site.same([outcome(worker.delete, job) for job in ("job", "new")], [None, None], "the option lasts, and lifts an earlier fence")
+    carries_on(site, worker)
+
+
+@scenario(needs_trigger, in_one_mode, ci=["river"])
+def fence_of_1_4_0(site):
+    site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
+    worker = late_worker(site)
+    site.db.rows(f"UPDATE {site.own('fences')} SET fenced_at = now() - interval '1 day'")
+    install(site)
+    site.same(outcome(worker.finish, "job"), FENCED, "the fence still stands")
+    site.ok("fenced_worker" in checks(site, "fail"), "doctor asks for a restart")
+    carries_on(site, worker)
+    site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the job does not block the worker's fetches")
 
 
 @scenario(needs_trigger, in_one_mode)
@@ -247,9 +404,11 @@ def healthy_worker_reads_no_fence(site):
 
     install(site)
     count = "SELECT seq_scan + idx_scan FROM pg_stat_xact_user_tables WHERE relid = %s::regclass"
-    late_worker(site, *"abcdef")
+    late = late_worker(site)
+    site.add(*"abcdef")
     for level, jobs in ("read committed", "abc"), ("serializable", "def"):
         worker = Late(site)
         worker.db.rows("SELECT set_config('default_transaction_isolation', %s, false)", level)
         counts = [reads(job) for job in jobs]
         site.ok(counts[0] > 0 and counts[2] == 0, f"{level}: a session looks for a fence only at first", str(counts))
+    crashes(site, late)

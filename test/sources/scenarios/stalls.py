@@ -73,6 +73,24 @@ def worker_stops_fetching(site):
     site.ok("worker_restarted" in checks(site, "warn"), "doctor shows the restart")
 
 
+@scenario(only("tasks", "river", because="only --table differs from the presets"), ci=["tasks"])
+def worker_hangs_in_its_fetch(site):
+    supervise(site)
+    worker = stalled_worker(site, "stalled")
+    empty, fetch = (site.connect(application_name=site.incarnation(worker, "left(id, 20)")) for _ in range(2))
+    empty.rows(f"BEGIN; SELECT FROM {site.source.table} WHERE false FOR UPDATE")
+    (job,) = site.add("next")
+    fetch.rows(f"BEGIN; UPDATE {site.source.table} SET priority = 2 WHERE id = %s", job)
+    if site.kind == "tasks":
+        outlasts(site, worker, "a worker that has written a row of --table may be running its job")
+        fetch.rows("ROLLBACK; BEGIN; SELECT FROM tasks WHERE id = %s FOR UPDATE", job)
+    worker.expect(STOP)
+    for session in empty, fetch:
+        session.connection.close()
+    await_restart(site, worker)
+    site.hold("successor", "next")
+
+
 @scenario(ci=["river"])
 def idle_worker_is_not_at_fault(site):
     supervise(site)

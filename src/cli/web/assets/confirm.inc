@@ -26,7 +26,8 @@
   {{#offers_force}}
   <label class="banner">
     <input type="checkbox" name="force" value="yes">
-    Also requeue jobs whose worker was alive at the last check, or was never checked
+    Also requeue jobs whose worker was alive at the last check, or was never checked.
+    If the queue has the fence, such a worker is then stopped. To avoid two runs at once, use Stop worker instead.
   </label>
   {{/offers_force}}
   {{#stop}}<label>Grace period <input name="grace" value="{{grace}}" required></label>{{/stop}}
