@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 import uuid
+from pathlib import Path
 
 import psycopg2
 
@@ -31,6 +32,13 @@ CLAIM, PERMIT, SETTLE = STEPS = ("ql3_dispatch_claim", "ql3_dispatch_permit", "q
 EXITS = {0: "done", 4: "not_sent", 10: "failed", 11: "busy", 12: "done_before", 13: "conflict", 14: "halted", 15: "unknown",
          16: "not_sent"}
 
+# The examples pass these too; see once_examples.py.
+FAULTS = ("a_providers_bad_day", "abandoned_before_the_permit", "answers_lost_late_and_twice", "a_connection_limit",
+          "a_restart_behind_a_pooler", "a_failover_in_the_call")
+CLIENT_SCENARIOS = ("outcomes", "halted", "eight_at_once", "an_answer_after_giving_up", "refused_permit", "killed_at_every_step",
+                    "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends", "a_row_that_a_failover_lost",
+                    "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler", "by_chance")
+
 
 class Client:
     """One run of the program under test."""
@@ -39,7 +47,7 @@ class Client:
         self.out = once.stage.file(f"out.{uuid.uuid4()}")
         with open(self.out, "w", encoding="utf-8") as out, open(self.out + ".err", "w", encoding="utf-8") as err:
             self.process = subprocess.Popen(
-                [*once.program, request, "item", "sh", "-c", command], stdin=subprocess.DEVNULL, stdout=out, stderr=err,
+                once.command_line(request, command, environment), stdin=subprocess.DEVNULL, stdout=out, stderr=err,
                 env={**once.environment, **environment}, start_new_session=True)
         once.stage.runs.append(self)
 
@@ -64,6 +72,11 @@ class Client:
             return said["result"]
         return "done_before" if said["end"] == "concluded" else EXITS[said["exit"]]
 
+    def report(self):
+        self.ended()
+        with open(self.out, encoding="utf-8") as out:
+            return json.loads(out.read().split("\n")[-2])
+
     def said(self):
         with open(self.out + ".err", encoding="utf-8") as err:
             return err.read()
@@ -71,6 +84,8 @@ class Client:
 
 class Once:
     """`program` is a command. `cancels` is how many interrupts it takes until it leaves a call that runs."""
+
+    scenarios = FAULTS + CLIENT_SCENARIOS
 
     def __init__(self, name, program, cancels=1, **environment):
         self.program, self.cancels, self.count = program, cancels, 0
@@ -83,6 +98,13 @@ class Once:
     @staticmethod
     def database(host, port):
         return f"host={host} port={port} user=supervisor dbname=postgres"
+
+    def databases(self, *servers):
+        hosts, ports = (",".join(str(getattr(server, name)) for server in servers) for name in ("host", "port"))
+        return self.database(hosts, ports) + " target_session_attrs=read-write"
+
+    def command_line(self, request, command, _environment):
+        return [*self.program, request, "item", "sh", "-c", command]
 
     # --- what a scenario says ----------------------------------------------------------------------
 
@@ -163,6 +185,14 @@ class Once:
     def let_go(self):
         os.unlink(self.stage.file("hold"))
 
+    def pooler(self):
+        """A new PgBouncer in transaction mode."""
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = free.getsockname()[1]
+        owner = os.stat(self.stage.value("SHOW data_directory")).st_uid
+        self.stage.runs.append(Pooler(self.stage.host, self.stage.port, f"{self.stage.host}.{port}", owner, tcp=port, user="supervisor"))
+        return self.stage.runs[-1]
+
     # --- the scenarios -----------------------------------------------------------------------------
 
     def outcomes(self):
@@ -173,6 +203,47 @@ class Once:
             request = self.request()
             same((self.run(request, command), self.state(request)), (word, state), f"{command}: {word}")
             same((self.run(request), self.calls(request)), (again, 1), f"{command}: is not called again")
+
+    def a_providers_bad_day(self):
+        """Exit status 5 stands for HTTP 429, and 1 for HTTP 503."""
+        request = self.request()
+        same((self.start(request, "exit 5").ended(), self.state(request)), ("not_sent", None), "429: the item is free")
+        same((self.run(request, "exit 1"), self.run(request), self.calls(request)), ("unknown", "unknown", 2), "503: it is not sent again")
+        released = self.stage.run("release-dispatch", request, "--dsn", self.stage.dsn("postgres"), "--reason", "checked", "--yes")
+        same((released.code, self.run(request)), (0, "done"), "after an operator's release, the same key succeeds")
+        self.is_over(request, "a provider's bad day", calls=3)
+
+    def abandoned_before_the_permit(self):
+        request, client = self.accident("after", CLAIM, lambda client: client.process.kill())
+        client.process.wait()
+        self.stage.ask("UPDATE ql3.dispatches SET observe_at = claimed_at WHERE request_uid = %s", request)
+        same((self.run(request), self.calls(request)), ("done", 1), "a caller that died before its permit needs no supervisor")
+
+    def a_connection_limit(self):
+        def rejections():
+            return Path(self.stage.dir, "log").read_text(errors="replace").count("too many connections")
+
+        request = self.request()
+        client, before = self.held(request), rejections()
+        self.stage.ask("ALTER ROLE supervisor CONNECTION LIMIT 0")
+        self.stage.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'supervisor'")
+        until(lambda: not self.stage.ask("SELECT 1 FROM pg_stat_activity WHERE usename = 'supervisor'"), "its sessions to end")
+        self.let_go()
+        until(lambda: rejections() > before + 1 or client.process.poll() is not None, "two rejected connections")
+        self.stage.ask("ALTER ROLE supervisor CONNECTION LIMIT -1")
+        same((client.ended(), self.state(request), self.calls(request)), ("done", "succeeded", 1), "a success at a connection limit is stored")
+
+    def a_restart_behind_a_pooler(self):
+        request, pooler = self.request(), self.pooler()
+        client = self.held(request, DATABASE=self.database("127.0.0.1", pooler.port))
+        # The outcome's statement waits for this lock, so the crash reaches the client as an error of PgBouncer's.
+        with contextlib.closing(self.stage.connect()) as blocker:
+            blocker.cursor().execute("BEGIN; LOCK ql3.dispatches")
+            self.let_go()
+            until(lambda: self.stage.ask("SELECT 1 FROM pg_locks WHERE NOT granted"), "the outcome's statement")
+            self.restart()
+        same((client.ended(), self.state(request), self.calls(request)), ("done", "succeeded", 1), "a success at a restart behind PgBouncer is stored")
+        pooler.end()
 
     def halted(self):
         request, halt = self.request(), self.stage.value("SELECT ql3.ql3_halt_dispatch('test')")
@@ -287,8 +358,7 @@ class Once:
     def a_failover_in_the_call(self):
         """To a standby that has the first attempt and has lost the second."""
         standby = Throwaway(os.path.basename(self.stage.dir) + "_standby", primary=self.stage)
-        both = {"DATABASE": f"host={self.stage.host},{standby.host} port={self.stage.port},{standby.port} user=supervisor "
-                            "dbname=postgres target_session_attrs=read-write"}
+        both = {"DATABASE": self.databases(self.stage, standby)}
         requests = self.request(), self.request()
         clients = [self.held(requests[0], **both)]
         until(lambda: query(standby, "SELECT count(*) FROM ql3.dispatches WHERE request_uid = %s AND permitted_at IS NOT NULL",
@@ -370,11 +440,7 @@ class Once:
              "what a nested call declares does not apply to the outer one")
 
     def through_a_pooler(self):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
-        owner = os.stat(self.stage.value("SHOW data_directory")).st_uid
-        pooler = Pooler(self.stage.host, self.stage.port, self.stage.host + ".pool", owner, tcp=port, user="supervisor")
-        self.stage.runs.append(pooler)
+        port = self.pooler().port
         for _ in range(5):
             request = self.request()
             same(self.run(request, DATABASE=self.database("127.0.0.1", port)), "done", "through a pooler in transaction mode")
@@ -461,13 +527,7 @@ class Once:
 
     def all(self, *own):
         """`own` are scenarios of this client alone."""
-        main(*(getattr(self, name) for name in sys.argv[1:] or own + SCENARIOS))
-
-
-SCENARIOS = ("outcomes", "halted", "eight_at_once", "answers_lost_late_and_twice", "an_answer_after_giving_up", "refused_permit",
-             "killed_at_every_step", "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends",
-             "a_row_that_a_failover_lost", "a_failover_in_the_call", "extended_while_it_runs", "frozen", "cancelled",
-             "cancelled_at_every_step", "nested", "through_a_pooler", "by_chance")
+        main(*(getattr(self, name) for name in sys.argv[1:] or own + self.scenarios))
 
 
 def query(server, statement, *values):

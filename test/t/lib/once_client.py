@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../clients/python"))
-from ql3 import Result, once  # noqa: E402
+from ql3 import NotSent, Result, once  # noqa: E402
 
 
 class Declared(Exception):
@@ -27,8 +27,8 @@ def act(connect, request, item, command):
         once(connect, request=f"{request}-receipt", item=item, action="test", run=decline, failed_on=(Declared,))
     code = subprocess.run(command, check=False).returncode
     if code:
-        raise (Declared if code == 3 else RuntimeError)(f"ended with {code}")
-    return "ended with 0"
+        raise {3: Declared, 5: NotSent}.get(code, RuntimeError)(f"ended with {code}")
+    return json.loads(os.environ.get("RESULT", '"ended with 0"'))
 
 
 def main(request, item, *command):
@@ -44,9 +44,11 @@ def main(request, item, *command):
     except Declared as error:
         outcome = "unknown" if hasattr(error, "__notes__") else "failed"
         result = Result(outcome, outcome, str(error))
+    except NotSent as error:
+        result = Result("not_sent", "not_sent", str(error))
     except RuntimeError as error:
         result = Result("unknown", "unknown", str(error))
-    print(json.dumps({"result": result.word, "outcome": result.outcome, "detail": result.detail}))
+    print(json.dumps({"result": result.word, "outcome": result.outcome, "detail": result.detail, "value": result.value}))
 
 
 main(*sys.argv[1:])

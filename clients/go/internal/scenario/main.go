@@ -31,6 +31,18 @@ func main() {
 	}
 	defer db.Close()
 	request := ql3.Request{UID: os.Args[1], Item: os.Args[2], Action: "test", ObserveAfter: seconds("OBSERVE_AFTER"), Deadline: seconds("DEADLINE")}
+	if given := os.Getenv("RESULT"); given != "" {
+		value, result, err := ql3.OnceJSON(ctx, db, request, func(context.Context) (value any, err error) {
+			err = json.Unmarshal([]byte(given), &value)
+			return value, err
+		})
+		if err != nil {
+			log.Fatal(err)
+		}
+		said, _ := json.Marshal(map[string]any{"result": result.Status, "value": value})
+		fmt.Println(string(said))
+		return
+	}
 	result, err := ql3.Once(ctx, db, request, func(context.Context) (string, error) {
 		ledger, err := os.OpenFile(os.Getenv("LEDGER"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 		if err != nil {
@@ -46,6 +58,8 @@ func main() {
 		err = exec.CommandContext(ctx, os.Args[3], os.Args[4:]...).Run()
 		if ended := new(exec.ExitError); errors.As(err, &ended) && ended.ExitCode() == 3 {
 			return "", ql3.Failed(err)
+		} else if errors.As(err, &ended) && ended.ExitCode() == 5 {
+			return "", ql3.NotSent(err)
 		}
 		return "ended with 0", err
 	})

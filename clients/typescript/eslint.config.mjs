@@ -1,0 +1,16 @@
+import js from "@eslint/js";
+import typescript from "typescript-eslint";
+
+const nodeGlobals = ["AbortController", "AbortSignal", "URL", "console", "performance", "process"];
+
+export default typescript.config(
+  { ignores: ["dist"] },
+  js.configs.recommended,
+  { files: ["**/*.mjs"], languageOptions: { globals: Object.fromEntries(nodeGlobals.map((name) => [name, "readonly"])) } },
+  {
+    files: ["src/**/*.ts"],
+    extends: [typescript.configs.recommendedTypeChecked],
+    languageOptions: { parserOptions: { projectService: true } },
+    rules: { "@typescript-eslint/explicit-function-return-type": ["error", { allowExpressions: true }] },
+  },
+);

@@ -1,0 +1,117 @@
+// The statements of one dispatch attempt. See "From SQL" in docs/4-at-most-once/dispatch.md.
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Row, sqlstateOf } from "./connection";
+import type { Database } from "./database";
+import { encodeJson, escapeNonAscii } from "./encoding";
+import { describe } from "./errors";
+
+const CLAIM = {
+  text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at)
+           FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7)`,
+  startsWork: true,
+  isDurable: true,
+};
+const PERMIT = { text: "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4, $5)", isDurable: true };
+const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
+const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
+const REASSERT = { text: "SELECT ql3.ql3_dispatch_reassert($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
+
+export type Outcome = "succeeded" | "failed" | "unknown" | "not_sent";
+
+/** The checked input of one call of `once`. */
+export interface Call {
+  database: Database;
+  key: [request: string, item: string];
+  identity: [action: string, json: string];
+  observeAfterMs: number;
+  deadlineMs: number;
+  signal: AbortSignal | undefined;
+}
+
+export class Attempt {
+  readonly #holder: [caller: string, token: string];
+  readonly #permit = randomUUID();
+  #permitRequested = { monotonic: -Infinity, wall: -Infinity };
+
+  constructor(private readonly call: Call) {
+    this.#holder = [call.database.caller, randomUUID()];
+  }
+
+  async claim(until: number): Promise<Row> {
+    const { database, key, identity, observeAfterMs, signal } = this.call;
+    try {
+      const [row = []] = await database.retry(CLAIM, [...key, ...identity, ...this.#holder, `${observeAfterMs} ms`], until, signal);
+      return row;
+    } catch (error) {
+      // The claim may still arrive. If this fails too, a later claim frees the item.
+      const values = [...key, ...this.#holder, "not_sent", null, null];
+      await database.query(SETTLE, values, performance.now() + 2000).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Returns why there is no permit. It is requested only once: without a clear reply, the action does not run. */
+  async requestPermit(): Promise<string | undefined> {
+    const { database, key, observeAfterMs } = this.call;
+    this.#permitRequested = { monotonic: performance.now(), wall: Date.now() };
+    try {
+      const [row] = await database.query(PERMIT, [...key, ...this.#holder, this.#permit], performance.now() + observeAfterMs / 2);
+      return row?.[0] === "t" ? undefined : "the permit was refused";
+    } catch (error) {
+      database.warn(`the permit was not confirmed, so the action is not called: ${describe(error)}`);
+      return describe(error);
+    }
+  }
+
+  /** The monotonic clock stops while a machine is suspended, and the wall clock can be set back. */
+  isPermitFresh(): boolean {
+    const { monotonic, wall } = this.#permitRequested;
+    return Math.max(performance.now() - monotonic, Date.now() - wall) < this.call.observeAfterMs / 2;
+  }
+
+  startHeartbeat(): NodeJS.Timeout {
+    const { database, key, observeAfterMs } = this.call;
+    const extend = (): void => {
+      database
+        .retry(EXTEND, [...key, ...this.#holder, `${observeAfterMs} ms`], performance.now() + observeAfterMs / 3)
+        .catch((error: unknown) => database.warn(`the heartbeat of ${key.join(" / ")} failed: ${describe(error)}`));
+    };
+    return setInterval(extend, observeAfterMs / 3).unref();
+  }
+
+  /** Retries indefinitely, as only this process knows the outcome. An operator can release only a stored `unknown`. */
+  async settle(outcome: Outcome, text: string): Promise<void> {
+    const { database, key, signal } = this.call;
+    let detail = text.replaceAll("\0", "?");
+    for (let pause = 50; ; pause = Math.min(2 * pause, 5000)) {
+      try {
+        return await this.#store(outcome, detail);
+      } catch (error) {
+        if (sqlstateOf(error)?.startsWith("22") && escapeNonAscii(detail) !== detail) {
+          // Every database encoding can store ASCII.
+          detail = outcome === "succeeded" ? encodeJson(detail) : escapeNonAscii(detail);
+          continue;
+        }
+        database.warn(`the outcome of ${key.join(" / ")} is not stored yet: ${describe(error)}`);
+      }
+      // A cancelled call does not keep the process alive.
+      await sleep(pause, undefined, { ref: !signal?.aborted });
+    }
+  }
+
+  async #store(outcome: Outcome, detail: string): Promise<void> {
+    const { database, key, identity, signal } = this.call;
+    const values = [...key, ...this.#holder, outcome, detail, this.#permit];
+    let [reply] = await database.retry(SETTLE, values, Infinity, signal);
+    if (outcome === "not_sent") return;
+    if (reply?.[0] === "absent" || reply?.[0] === "foreign") {
+      // A failover lost the row. Recreate it, then add the detail.
+      [reply] = await database.retry(REASSERT, [...key, ...identity, ...this.#holder, outcome], Infinity, signal);
+      if (reply?.[0] === "recorded") [reply] = await database.retry(SETTLE, values, Infinity, signal);
+    }
+    if (reply?.[0] !== "recorded") {
+      database.warn(`the outcome of ${key.join(" / ")} is ${outcome}, but the database has another record: ${reply?.[0]}`);
+    }
+  }
+}

@@ -1,0 +1,72 @@
+// The format that all clients share. See "Stored results" in docs/4-at-most-once/dispatch.md.
+import { ResultUnavailable } from "./errors";
+
+const JSON_PREFIX = "ql3:json:";
+const OMITTED_PREFIX = "ql3:omitted:";
+const MAX_RESULT_BYTES = 256 * 1024;
+const MAX_TEXT_BYTES = 2044; // The server cuts plain text at the last character boundary within 2,048 bytes.
+
+/** Whether PostgreSQL receives the text unchanged. */
+export function isStorable(text: string): boolean {
+  return !text.includes("\0") && !/\p{Surrogate}/u.test(text);
+}
+
+/** JSON.stringify would turn these into null or {}, so that different values would look equal. */
+function rejectLossy(_name: string, value: unknown): unknown {
+  const isOpaque = value instanceof Map || value instanceof Set || value instanceof Promise;
+  if (isOpaque || (typeof value === "number" && !Number.isFinite(value))) {
+    throw new TypeError("a Map, a Set, a Promise, NaN and Infinity have no JSON encoding");
+  }
+  return value;
+}
+
+export function escapeNonAscii(text: string): string {
+  return text.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+export function encodeArguments(values: object): string {
+  const text = JSON.stringify(values, rejectLossy) as string | undefined;
+  if (!text?.startsWith("{")) throw new TypeError("arguments must be an object");
+  return text;
+}
+
+/** Never throws, because a success must be stored whatever the action returned. */
+export function encodeJson(value: unknown): string {
+  try {
+    const text = escapeNonAscii(JSON.stringify(value ?? null, rejectLossy));
+    return text.length <= MAX_RESULT_BYTES ? JSON_PREFIX + text : `${OMITTED_PREFIX}too_large`;
+  } catch {
+    return `${OMITTED_PREFIX}not_json`;
+  }
+}
+
+export function encodeResult(value: unknown): string {
+  const isText = typeof value === "string" && isStorable(value) && !value.startsWith("ql3:");
+  return isText && Buffer.byteLength(value) <= MAX_TEXT_BYTES ? value : encodeJson(value);
+}
+
+export function isOmitted(detail: string): boolean {
+  return detail.startsWith(OMITTED_PREFIX);
+}
+
+/** JSON.parse would round a 64-bit ID to another ID. */
+export function quoteLargeIntegers(json: string): string {
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
+    /^-?\d{16,}$/.test(token) && String(Number(token)) !== token ? `"${token}"` : token,
+  );
+}
+
+export function decodeResult(detail: string, storedBytes = 0): unknown {
+  if (isOmitted(detail)) throw new ResultUnavailable(detail.slice(OMITTED_PREFIX.length));
+  if (!detail.startsWith(JSON_PREFIX)) {
+    if (storedBytes > MAX_TEXT_BYTES) throw new ResultUnavailable("truncated");
+    return detail;
+  }
+  const json = detail.slice(JSON_PREFIX.length);
+  if (quoteLargeIntegers(json) !== json) throw new ResultUnavailable("wrong_type");
+  try {
+    return JSON.parse(json);
+  } catch {
+    throw new ResultUnavailable("truncated"); // Version 1.0.0 of the extension cut every detail.
+  }
+}

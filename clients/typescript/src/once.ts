@@ -1,0 +1,146 @@
+// One call of `once`: its attempts, its action and its cancellation.
+import { setTimeout as sleep } from "node:timers/promises";
+import { Attempt, type Call } from "./attempt";
+import type { Row } from "./connection";
+import { checkRange, type Database, isTransient } from "./database";
+import { decodeResult, encodeArguments, encodeResult, isOmitted, isStorable } from "./encoding";
+import { Busy, Conflict, DECLARES, describe, Failed, FailedBefore, Halted, NotSent, OutcomeUnknown, ResultUnavailable } from "./errors";
+import type { Action, Key, OnceOptions } from "./types";
+
+const CANCELLATION_GRACE_MS = 5000;
+const ERROR_OF_OUTCOME = { not_sent: NotSent, failed: Failed, unknown: OutcomeUnknown };
+// The detail is the action's result only if the caller wrote it, and no override or prune has replaced it.
+const OBSERVE = {
+  text: `SELECT detail, pg_catalog.octet_length(detail), action IS NOT NULL AND writer_outcome = 'succeeded' AND override_outcome IS NULL
+           FROM ql3.ql3_dispatch_observe($1, $2)`,
+};
+
+function declaredOutcome(error: unknown): keyof typeof ERROR_OF_OUTCOME {
+  return (error as NotSent | Failed | undefined)?.[DECLARES] ?? "unknown";
+}
+
+function checkId(name: string, text: unknown): string {
+  if (typeof text !== "string") throw new TypeError(`${name} must be a string, not ${typeof text}`);
+  if (!isStorable(text)) throw new TypeError(`${name} contains a NUL character or half of a surrogate pair`);
+  if (/\[object \w+\]/.test(text)) throw new TypeError(`${name} contains "[object ...]", which is the same for all objects; use an ID`);
+  return text;
+}
+
+/** After a cancellation, waits only briefly. The work continues in the background. */
+async function withGrace<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (!signal) return work;
+  // A listener for each concurrent call on a shared signal would make Node.js warn of a leak.
+  const step = 250;
+  let waited = 0;
+  let timer: NodeJS.Timeout | undefined;
+  const expiry = new Promise<never>((_, reject) => {
+    timer = setInterval(() => {
+      if (signal.aborted) waited += step;
+      if (waited >= CANCELLATION_GRACE_MS) reject(signal.reason as Error);
+    }, step);
+  });
+  try {
+    return await Promise.race([work, expiry]);
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Returns a permitted attempt, or else the claim's row. */
+async function begin(call: Call): Promise<Attempt | Row> {
+  const { signal } = call;
+  const until = performance.now() + call.deadlineMs;
+  for (;;) {
+    signal?.throwIfAborted();
+    const attempt = new Attempt(call);
+    const row = await attempt.claim(until).catch((error: unknown) => {
+      signal?.throwIfAborted();
+      throw isTransient(error) ? new NotSent(describe(error), { cause: error }) : error;
+    });
+    if (row[0] !== "recorded" && row[0] !== "released") return row;
+    const refusal = signal?.aborted ? undefined : await attempt.requestPermit();
+    if (refusal === undefined && !signal?.aborted && attempt.isPermitFresh()) return attempt;
+    const reason = refusal ?? (signal?.aborted ? "the call was cancelled" : "the permit arrived too late");
+    await attempt.settle("not_sent", reason);
+    signal?.throwIfAborted();
+    if (performance.now() >= until) throw new NotSent(reason);
+    await sleep(100 + 400 * Math.random());
+  }
+}
+
+async function perform(call: Call, attempt: Attempt, action: Action<unknown>, discardsResult: boolean): Promise<unknown> {
+  const { signal } = call;
+  // Other code can run, and block the event loop, between begin() and this line.
+  if (signal?.aborted || !attempt.isPermitFresh()) {
+    await withGrace(attempt.settle("not_sent", "the permit was not used"), signal);
+    signal?.throwIfAborted();
+    throw new NotSent("the permit expired before the action could start");
+  }
+  const heartbeat = attempt.startHeartbeat();
+  let value: unknown;
+  try {
+    value = await action(signal);
+  } catch (error) {
+    clearInterval(heartbeat);
+    const outcome = declaredOutcome(error);
+    // An interrupted action may continue externally, so its attempt stays open.
+    if (outcome === "unknown") signal?.throwIfAborted();
+    await withGrace(attempt.settle(outcome, describe(error)), signal);
+    throw new ERROR_OF_OUTCOME[outcome](describe(error), { cause: error });
+  }
+  clearInterval(heartbeat);
+  const detail = encodeResult(discardsResult ? null : value);
+  await withGrace(attempt.settle("succeeded", detail), signal);
+  if (discardsResult) return undefined;
+  if (!isOmitted(detail)) return decodeResult(detail);
+  call.database.warn(`${call.key.join(" / ")} succeeded, but a repeat cannot return its result: ${detail}`);
+  return value;
+}
+
+async function replay(call: Call, [verdict, state, text, age]: Row, discardsResult: boolean): Promise<unknown> {
+  const summary = text ?? `unexpected verdict ${verdict}`;
+  // Waiting as long as the other attempt has lasted doubles the delay, with no state in the job.
+  if (verdict === "foreign") throw new Busy(summary, Math.max(1, Math.round(Math.min(Number(age), call.observeAfterMs / 5000))));
+  if (verdict === "halted") throw new Halted(summary);
+  if (verdict === "identity_conflict") throw new Conflict(summary);
+  if (verdict !== "concluded" || !["succeeded", "failed", "not_sent"].includes(state ?? "")) throw new OutcomeUnknown(summary);
+  if (state === "succeeded" && discardsResult) return undefined;
+
+  const reading = call.database.retry(OBSERVE, call.key, performance.now() + call.deadlineMs, call.signal);
+  const [[detail, size, isResult] = []] = await reading.catch((error: unknown): Row[] => {
+    call.database.warn(`could not read the stored result of ${call.key.join(" / ")}: ${describe(error)}`);
+    return [];
+  });
+  if (state !== "succeeded") throw new FailedBefore(detail ? `${detail} (${summary})` : summary);
+  if (isResult !== "t" || typeof detail !== "string") throw new ResultUnavailable("unavailable");
+  return decodeResult(detail, Number(size));
+}
+
+export async function once(
+  database: Database,
+  key: Key,
+  action: Action<unknown>,
+  options: OnceOptions & { discardResult?: boolean },
+): Promise<unknown> {
+  const { signal, observeAfterSeconds = 300, deadlineSeconds = 30, discardResult = false } = options;
+  if (typeof action !== "function") throw new TypeError("the action must be a function; a promise has already started its work");
+  if (/Generator/.test(action.constructor.name)) throw new TypeError("the action must not be a generator, whose body would not run");
+  if (typeof key !== "object") throw new TypeError("the key must be an object with request, item and action");
+  const call: Call = {
+    database,
+    key: [checkId("request", key.request), checkId("item", key.item)],
+    identity: [checkId("action", key.action), key.arguments === undefined ? "{}" : encodeArguments(key.arguments)],
+    observeAfterMs: Math.round(1000 * checkRange("observeAfterSeconds", observeAfterSeconds, 1, 86_400)),
+    deadlineMs: 1000 * checkRange("deadlineSeconds", deadlineSeconds, 0, Infinity),
+    signal,
+  };
+  try {
+    const begun = await withGrace(begin(call), signal);
+    if (begun instanceof Attempt) return await perform(call, begun, action, discardResult);
+    return await withGrace(replay(call, begun, discardResult), signal);
+  } catch (error) {
+    // An error from a nested call declares nothing about the outer action, which may already have had an effect.
+    if (error instanceof Error) Reflect.deleteProperty(error, DECLARES);
+    throw error;
+  }
+}

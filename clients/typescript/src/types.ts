@@ -1,0 +1,72 @@
+export interface ClientOptions {
+  /** The most connections to open. Default 4. */
+  poolSize?: number;
+  /** Receives retried errors. Default `console.warn`. */
+  warn?: (message: string) => void;
+}
+
+/** `request` and `item` are the idempotency key. A repeat must have the same `action` and `arguments`. */
+export interface Key {
+  request: string;
+  item: string;
+  /** A name in lowercase, such as `charge`. */
+  action: string;
+  arguments?: object;
+}
+
+export interface OnceOptions {
+  signal?: AbortSignal;
+  /** The time without a heartbeat after which the caller counts as gone. Default 300. */
+  observeAfterSeconds?: number;
+  /** How long to try for a permit. It does not limit the action. Default 30. */
+  deadlineSeconds?: number;
+}
+
+export type Action<T> = (signal: AbortSignal | undefined) => T | PromiseLike<T>;
+
+/** A value after it has passed through JSON. */
+export type Stored<T> = T extends void ? null : AsJson<T>;
+
+type AsJson<T> = T extends { toJSON(): infer Json }
+  ? Json
+  : T extends (...values: never[]) => unknown
+    ? undefined
+    : T extends object
+      ? { [Name in keyof T]: AsJson<T[Name]> }
+      : T;
+
+export type Verdict = "running" | "not_running" | "unknown";
+
+export interface Job<Source = Record<string, unknown>> {
+  kind: string;
+  id: string;
+  runId: string;
+  status: string;
+  /** In ISO 8601, because a Date has no microseconds. */
+  lostAt: string;
+  /** The additional columns of the source. An integer that a number cannot hold is a string. */
+  source: Source;
+}
+
+/** The signal is aborted when the probe's time is over. */
+export type Probe<Source> = (job: Job<Source>, signal: AbortSignal) => Verdict | PromiseLike<Verdict>;
+
+export interface RecoverOptions {
+  /** The most jobs to claim. They are probed concurrently. Default 16. */
+  batchSize?: number;
+  /** Default 10. */
+  probeTimeoutSeconds?: number;
+  /** When a job that was not requeued is due again. By default, the server chooses. */
+  recheckSeconds?: number;
+  /** The supervisor's name in ql3's history. The default has the host and the process ID. */
+  owner?: string;
+}
+
+export interface Recovery {
+  id: string;
+  verdict: Verdict;
+  /** What `ql3_settle` returned. */
+  result: string;
+  /** Why the probe gave no verdict. */
+  error?: unknown;
+}

@@ -1,0 +1,151 @@
+// test/t/once_typescript provides the server. ADMIN and DATABASE are its URLs.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { after, test } from "node:test";
+import pg from "pg";
+import { Busy, Conflict, Failed, NotSent, OutcomeUnknown, Ql3, SourceUnreadable } from "ql3-client";
+import { parseSettings } from "../dist/url.js";
+
+const { ADMIN, DATABASE, SHARED_URLS, TLS_PORT, TLS_CERTIFICATE } = process.env;
+const quiet = { warn() {} };
+const ql3 = new Ql3(DATABASE, quiet);
+const admin = new pg.Client(ADMIN);
+await admin.connect();
+after(() => admin.end());
+
+const newKey = () => ({ request: randomUUID(), item: "card", action: "charge" });
+const never = () => assert.fail("the action ran");
+const column = async (text) => (await admin.query({ text, rowMode: "array" })).rows.flat();
+
+test("the first call and a repeat return the same value", async () => {
+  const plain = ["", "é😀", "ql3:json:1", "a\0b", "\ud800", "x".repeat(3000), 0, false, 2 ** 60, 1e21, { list: [1, null, "12345678901234567891"] }];
+  for (const [value, stored] of [...plain.map((each) => [each, each]), [undefined, null], [new Date(0), "1970-01-01T00:00:00.000Z"]]) {
+    const key = newKey();
+    assert.deepEqual([await ql3.once(key, () => value), await ql3.once(key, never)], [stored, stored]);
+  }
+});
+
+test("a result that cannot be stored is still a success", async () => {
+  for (const [value, reason] of [[1n, "not_json"], [new Map([[1, 2]]), "not_json"], [never, "not_json"], ["x".repeat(300_000), "too_large"]]) {
+    const key = newKey();
+    assert.equal(await ql3.once(key, () => value), value);
+    await assert.rejects(ql3.once(key, never), { name: "ResultUnavailable", reason });
+    await ql3.once(key, never, { discardResult: true });
+  }
+});
+
+test("a result survives a database encoding that lacks its characters", async () => {
+  const latin = new Ql3(`${DATABASE}&dbname=latin`);
+  const key = newKey();
+  assert.deepEqual([await latin.once(key, () => "é😀"), await latin.once(key, never)], ["é😀", "é😀"]);
+  await assert.rejects(latin.once(newKey(), () => Promise.reject(new Failed("😀"))), Failed);
+  latin.close();
+});
+
+test("each status has its error", async () => {
+  for (const [thrown, expected] of [[new NotSent(), NotSent], [new Failed(), Failed], [Object.create(null), OutcomeUnknown]]) {
+    await assert.rejects(ql3.once(newKey(), () => Promise.reject(thrown)), (error) => error instanceof expected && error.cause === thrown);
+  }
+  const key = newKey();
+  await ql3.once(key, () => assert.rejects(ql3.once(key, never), (error) => error instanceof Busy && error.retryAfterSeconds >= 1));
+  await assert.rejects(ql3.once({ ...key, arguments: { cents: 1 } }, never), Conflict);
+});
+
+test("bad input claims nothing", async () => {
+  const before = await column("SELECT count(*) FROM ql3.dispatches");
+  for (const bad of [{ request: 17 }, { item: undefined }, { item: `${{}}` }, { item: "\ud800" }, { arguments: [] }, { arguments: { n: NaN } }]) {
+    await assert.rejects(ql3.once({ ...newKey(), ...bad }, never), TypeError);
+  }
+  await assert.rejects(ql3.once(newKey(), Promise.resolve()), TypeError);
+  await assert.rejects(ql3.once(newKey(), never, { observeAfterSeconds: NaN }), RangeError);
+  await assert.rejects(ql3.once(newKey(), never, { signal: AbortSignal.abort() }), { name: "AbortError" });
+  await assert.rejects(new Ql3(`${DATABASE}&user=stranger`).once(newKey(), never), { code: "42501" });
+  assert.throws(() => new Ql3(undefined), TypeError);
+  assert.deepEqual(await column("SELECT count(*) FROM ql3.dispatches"), before);
+});
+
+test("a server that never replies ends the call at its deadline", async () => {
+  const sockets = [];
+  const mute = createServer((socket) => sockets.push(socket));
+  await new Promise((resolve) => mute.listen(0, "127.0.0.1", resolve));
+  await assert.rejects(new Ql3(`host=127.0.0.1 port=${mute.address().port}`, quiet).once(newKey(), never, { deadlineSeconds: 0.2 }), NotSent);
+  mute.close();
+  for (const socket of sockets) socket.destroy();
+});
+
+test("1,000 actions run at once on the default pool", async () => {
+  const keys = Array.from({ length: 1000 }, newKey);
+  const running = [];
+  const waitForAll = (key) => new Promise((resolve) => {
+    if (running.push(() => resolve(key.request)) === keys.length) running.forEach((end) => end());
+  });
+  const results = await Promise.all(keys.map((key) => ql3.once(key, () => waitForAll(key), { deadlineSeconds: 300 })));
+  assert.deepEqual(results, keys.map((key) => key.request));
+});
+
+test("calls share the one connection that a limit allows", async () => {
+  await admin.query("CREATE ROLE limited LOGIN CONNECTION LIMIT 1; SELECT ql3.ql3_grant('limited', 'runtime')");
+  const limited = new Ql3(`${DATABASE}&user=limited`, quiet);
+  assert.deepEqual(await Promise.all(Array.from({ length: 30 }, () => limited.once(newKey(), () => 1))), Array(30).fill(1));
+});
+
+test("the application's parsers, its rollback and close() lose nothing", async (context) => {
+  for (const type of [16, 23, 25]) {
+    const parser = pg.types.getTypeParser(type);
+    context.after(() => pg.types.setTypeParser(type, parser));
+    pg.types.setTypeParser(type, () => "spoiled");
+  }
+  const [key, closing] = [newKey(), new Ql3(DATABASE)];
+  await admin.query("BEGIN");
+  await closing.once(key, () => closing.close() ?? "receipt");
+  await admin.query("ROLLBACK");
+  assert.equal(await ql3.once(key, never), "receipt");
+});
+
+test("URLs mean what they mean to the other clients", () => {
+  for (const { url, query, error } of JSON.parse(readFileSync(SHARED_URLS))) {
+    if (error) {
+      assert.throws(() => new Ql3(url), ({ message }) => message.includes(error) && !message.includes("secret"), url);
+    } else {
+      const parameters = Object.fromEntries(new URL(`x:${query}`).searchParams);
+      const settings = JSON.parse(JSON.stringify(parseSettings(url, {})));
+      assert.deepEqual(settings, { user: "app", password: "secret", host: "127.0.0.1", dbname: "app", ...parameters }, url);
+    }
+  }
+  assert.equal(parseSettings("host = h password='a \\'b'", {}).password, "a 'b");
+  assert.equal(parseSettings("postgres://[::1]:1,b:2/app", {}).host, "::1,b");
+});
+
+test("TLS is as strict as the URL asks", async () => {
+  const root = `sslrootcert=${TLS_CERTIFICATE}`;
+  const call = (host, query, options) =>
+    new Ql3(`postgres://supervisor@${host}:${TLS_PORT}/postgres?application_name=tls&${query}`, quiet).once(
+      newKey(), () => column("SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = 'tls'"), options);
+  for (const query of ["", "sslmode=require", `sslmode=verify-ca&${root}`]) assert.deepEqual(await call("127.0.0.1", query), [true]);
+  assert.deepEqual(await call("localhost", `sslmode=verify-full&${root}`), [true]);
+  await Promise.all(["ssl=true", "sslmode=verify-ca", "channel_binding=require", `sslmode=verify-full&${root}`].map((query) =>
+    assert.rejects(call("127.0.0.1", query, { deadlineSeconds: 1 }), NotSent, query)));
+});
+
+test("recover requeues only the jobs whose probe says not_running in time", async () => {
+  const probes = {
+    alive: () => "running",
+    dead: async () => "not_running",
+    odd: () => "resolved",
+    slow: (signal) => new Promise((resolve) => signal.addEventListener("abort", () => resolve("not_running"))),
+    throws: never,
+  };
+  await admin.query("INSERT INTO jobs (id, lease_expires_at) SELECT unnest($1::text[]), now() - interval '1 h'", [Object.keys(probes)]);
+  const batch = await ql3.recover("job", (job, signal) => probes[job.id](signal), { probeTimeoutSeconds: 0.1 });
+  assert.deepEqual(batch.map(({ id, verdict, result }) => `${id} ${verdict} ${result}`).sort(), [
+    "alive running settled", "dead not_running concluded", "odd unknown settled", "slow unknown settled", "throws unknown settled",
+  ]);
+  assert.deepEqual(await column("SELECT id FROM jobs WHERE status = 'lost'"), ["dead"]);
+  await admin.query("DELETE FROM jobs");
+  assert.deepEqual(await ql3.recover("job", never), []);
+  await admin.query("ALTER VIEW lost_jobs RENAME lost_at TO gone");
+  await assert.rejects(ql3.recover("job", never), SourceUnreadable);
+  await admin.query("ALTER VIEW lost_jobs RENAME gone TO lost_at");
+});
