@@ -16,10 +16,11 @@
 #include <unistd.h>
 
 ql3::outcome outcome_of(long status) {
-  // Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so
-  // can a redirect.
-  static const std::set<long> rejected{400, 401, 402, 403, 404, 405, 413, 415, 422, 429};
+  // See docs/4-at-most-once/dispatch.md#choosing-the-outcome.
+  static const std::set<long> temporary{401, 403, 429};
+  static const std::set<long> rejected{400, 402, 404, 405, 413, 415, 422};
   if (status / 100 == 2) return ql3::outcome::succeeded;
+  if (temporary.contains(status)) return ql3::outcome::not_sent;
   return rejected.contains(status) ? ql3::outcome::failed : ql3::outcome::unknown;
 }
 
@@ -33,7 +34,8 @@ ql3::CallResult post(const std::string& url, const std::string& body) {
   long status = 0;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
   curl_easy_cleanup(curl);
-  if (end == CURLE_COULDNT_CONNECT) return {ql3::outcome::not_sent, curl_easy_strerror(end)};
+  if (end == CURLE_COULDNT_RESOLVE_HOST || end == CURLE_COULDNT_CONNECT)
+    return {ql3::outcome::not_sent, curl_easy_strerror(end)};
   if (end != CURLE_OK)
     return {ql3::outcome::unknown, curl_easy_strerror(end)};  // it may have arrived
   return {outcome_of(status), "HTTP " + std::to_string(status)};

@@ -1,86 +1,185 @@
-import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.*;
 import java.sql.*;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.Callable;
 
 /**
- * A dispatch with JDBC: posts to URL at most once for this item of this request.
+ * Runs an action at most once, with JDBC. Copy this file, and share one instance between threads:
  *
- * <pre>java -cp postgresql.jar:. Dispatch jdbc:postgresql://... REQUEST ITEM URL</pre> exits as `ql3 dispatch` does.
+ * <pre>new Dispatch(pool::getConnection).once("order-17", "payment", "charge", "{}", () -> charge(order))</pre>
+ *
+ * Give it a pool that the application's transactions do not use. As a program, it posts to URL, and exits as `ql3 dispatch` does:
+ *
+ * <pre>java -cp postgresql.jar:. Dispatch jdbc:postgresql://... REQUEST ITEM URL</pre>
  */
 public final class Dispatch {
-  private static final Map<String, Integer> EXITS = Map.of("succeeded", 0, "failed", 10, "foreign", 11, "concluded", 12,
-      "identity_conflict", 13, "halted", 14, "unknown", 15, "not_sent", 16, "released", 16);
-  private static final Set<String> AGAIN = Set.of("25006", "40001", "55P03", "57P01", "57P02", "57P03"); // refused for now
-  // Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so can a redirect.
-  private static final Set<Integer> REJECTED = Set.of(400, 401, 402, 403, 404, 405, 413, 415, 422, 429);
-  private static final Duration MINUTE = Duration.ofMinutes(1), FOREVER = Duration.ofDays(36500);
+  public interface Connections {
+    Connection open() throws SQLException;
+  }
 
-  /** One statement on a connection of its own, which is given up with whatever may still come over it. */
-  private static Object[] once(String url, String sql, Object... values) throws SQLException {
-    try (var connection = DriverManager.getConnection(url); var statement = connection.prepareStatement(sql)) {
-      for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);
-      try (var result = statement.executeQuery()) {
-        result.next();
-        return new Object[] {result.getObject(1), result.getMetaData().getColumnCount() > 1 ? result.getObject(2) : null};
-      }
+  /** An action returns SUCCEEDED, FAILED, NOT_SENT or UNKNOWN. If it throws, the outcome is UNKNOWN. */
+  public enum Status { SUCCEEDED, FAILED, BUSY, SUCCEEDED_BEFORE, CONFLICT, HALTED, UNKNOWN, NOT_SENT }
+
+  public record Outcome(Status status, String detail) {}
+
+  /** The action has not succeeded, or that is unknown. Retry after BUSY, HALTED and NOT_SENT. */
+  public static final class NotDone extends RuntimeException {
+    private static final long serialVersionUID = 1;
+    public final Status status;
+
+    NotDone(Status status, String detail) {
+      super(status + " " + detail);
+      this.status = status;
     }
   }
 
-  /** Repeats a call whose answer was lost, as it was: ql3 knows it by its token, and answers the same. */
-  private static Object[] ask(Duration patience, String url, String sql, Object... values) throws Exception {
-    for (long begin = System.nanoTime();; Thread.sleep(500)) {
-      try {
-        return once(url, sql, values);
-      } catch (SQLException e) {
-        boolean lost = e.getSQLState() == null || e.getSQLState().startsWith("08");
-        if (!(lost || AGAIN.contains(e.getSQLState())) || System.nanoTime() - begin > patience.toSeconds() * 1e9) throw e;
-      }
-    }
+  private static final String CALLER = "pid-" + ProcessHandle.current().pid();
+  private static final long MINUTE = 60_000;
+  private final Connections connections;
+
+  public Dispatch(Connections connections) {
+    this.connections = connections;
   }
 
-  private static String[] post(String url, String request, String item) throws InterruptedException {
-    var body = HttpRequest.BodyPublishers.ofString("{\"request\": \"" + request + "\", \"item\": \"" + item + "\"}");
-    var http = HttpRequest.newBuilder(URI.create(url)).version(HttpClient.Version.HTTP_1_1).timeout(MINUTE).POST(body).build();
-    try {
-      int status = HttpClient.newHttpClient().send(http, HttpResponse.BodyHandlers.discarding()).statusCode();
-      return new String[] {status / 100 == 2 ? "succeeded" : REJECTED.contains(status) ? "failed" : "unknown", "HTTP " + status};
-    } catch (ConnectException e) {
-      return new String[] {"not_sent", e.toString()};
-    } catch (IOException e) {
-      return new String[] {"unknown", e.toString()}; // it may have arrived
-    }
-  }
-
-  public static void main(String[] args) throws Exception {
-    String db = args[0], request = args[1], item = args[2], url = args[3], what = "{\"url\": \"" + url + "\"}";
-    String writer = "pid-" + ProcessHandle.current().pid();
+  /** Returns only if the action succeeded, now or before. `arguments` is a JSON object. After an SQLException, nothing has run. */
+  public Outcome once(String request, String item, String action, String arguments, Callable<Outcome> run) throws SQLException {
     UUID token = UUID.randomUUID(), permit = UUID.randomUUID();
-    var answer = ask(MINUTE, db, "SELECT CASE WHEN verdict = 'concluded' AND state <> 'succeeded' THEN 'failed' ELSE verdict END,"
-        + " detail FROM ql3.ql3_dispatch_claim(?, ?, 'restart', ?::jsonb, ?, ?)", request, item, what, writer, token);
-    String[] end = {(String) answer[0], (String) answer[1]};
-    if (end[0].equals("recorded")) { // else another's, done, or halted until an operator has spoken: in no case a call
-      long asked = System.nanoTime();
-      boolean granted = false;
-      end = new String[] {"not_sent", "no permission"};
-      try {
-        granted = (Boolean) once(db, "SELECT ql3.ql3_dispatch_permit(?, ?, ?, ?, ?)", request, item, writer, token, permit)[0];
-      } catch (SQLException e) {
-        end[1] = e.getMessage(); // lost or refused: no answer, no call, and never asked again
+    String[] claim = repeat(false, "SELECT verdict, state, detail FROM ql3.ql3_dispatch_claim(?, ?, ?, ?::jsonb, ?, ?, '5 min')",
+        request, item, action, arguments, CALLER, token);
+    if (claim[0].equals("concluded") && claim[1].equals("succeeded")) return new Outcome(Status.SUCCEEDED_BEFORE, claim[2]);
+    if (!claim[0].equals("recorded")) throw new NotDone(statusOfVerdict(claim[0]), claim[2]);
+
+    var outcome = new Outcome(Status.NOT_SENT, "the permit was refused or arrived too late");
+    try {
+      long asked = System.currentTimeMillis(); // nanoTime() stops while the machine is suspended
+      String granted = query("SELECT ql3.ql3_dispatch_permit(?, ?, ?, ?, ?)", request, item, CALLER, token, permit)[0];
+      if (granted.equals("true") && Math.abs(System.currentTimeMillis() - asked) < MINUTE) {
+        outcome = withHeartbeat(run, request, item, CALLER, token);
       }
-      // With the call's own minute, less than half of observe_after.
-      if (granted && System.nanoTime() - asked < 60e9) end = post(url, request, item);
-      var settle = "SELECT ql3.ql3_dispatch_settle(?, ?, ?, ?, ?, ?, ?)";
-      var stored = ask(FOREVER, db, settle, request, item, writer, token, end[0], end[1], permit)[0];
-      if (!end[0].equals("not_sent") && Set.of("absent", "foreign").contains(stored)) { // a failover has lost our row
-        ask(FOREVER, db, "SELECT ql3.ql3_dispatch_reassert(?, ?, 'restart', ?::jsonb, ?, ?, ?)",
-            request, item, what, writer, token, end[0]);
-      }
+    } catch (SQLException e) {
+      outcome = new Outcome(Status.NOT_SENT, e.getMessage()); // A permit is never requested twice.
     }
-    System.out.println(end[0] + " " + Objects.toString(end[1], ""));
-    System.exit(EXITS.get(end[0]));
+
+    String word = outcome.status().name().toLowerCase(Locale.ROOT);
+    String detail = Objects.toString(outcome.detail(), "").replaceAll("[^ -~]", "?"); // fits every database encoding
+    String stored = repeat(true, "SELECT ql3.ql3_dispatch_settle(?, ?, ?, ?, ?, ?, ?)", request, item, CALLER, token, word, detail, permit)[0];
+    if (outcome.status() != Status.NOT_SENT && Set.of("absent", "foreign").contains(stored)) { // A failover lost the attempt.
+      repeat(true, "SELECT ql3.ql3_dispatch_reassert(?, ?, ?, ?::jsonb, ?, ?, ?)", request, item, action, arguments, CALLER, token, word);
+    }
+    if (outcome.status() != Status.SUCCEEDED) throw new NotDone(outcome.status(), outcome.detail());
+    return outcome;
+  }
+
+  private static Status statusOfVerdict(String verdict) {
+    return switch (verdict) {
+      case "concluded" -> Status.FAILED;
+      case "foreign" -> Status.BUSY;
+      case "identity_conflict" -> Status.CONFLICT;
+      case "halted" -> Status.HALTED;
+      case "released" -> Status.NOT_SENT;
+      default -> Status.UNKNOWN;
+    };
+  }
+
+  private Outcome withHeartbeat(Callable<Outcome> run, Object... attempt) {
+    var heartbeat = new Timer("ql3 heartbeat", true);
+    heartbeat.schedule(new TimerTask() {
+      @Override
+      public void run() {
+        try {
+          query("SELECT ql3.ql3_dispatch_extend(?, ?, ?, ?, '5 min')", attempt);
+        } catch (SQLException e) {
+          System.err.println("ql3: a heartbeat failed: " + e.getMessage());
+        }
+      }
+    }, MINUTE, MINUTE);
+    try {
+      Outcome outcome = run.call();
+      return switch (outcome.status()) {
+        case SUCCEEDED, FAILED, NOT_SENT -> outcome;
+        case SUCCEEDED_BEFORE -> new Outcome(Status.SUCCEEDED, outcome.detail()); // from a nested call
+        default -> new Outcome(Status.UNKNOWN, outcome.detail());
+      };
+    } catch (Exception e) {
+      if (e instanceof InterruptedException) Thread.currentThread().interrupt();
+      return new Outcome(Status.UNKNOWN, e.toString());
+    } finally {
+      heartbeat.cancel();
+    }
+  }
+
+  /** Repeats an idempotent statement. Only this process knows an outcome, so neither an error nor an interrupt ends its storing. */
+  private String[] repeat(boolean storesOutcome, String sql, Object... values) throws SQLException {
+    boolean interrupted = false;
+    long begin = System.nanoTime();
+    try {
+      for (long pause = 100;; pause = Math.min(2 * pause, 2000)) {
+        try {
+          return query(sql, values);
+        } catch (SQLException e) {
+          boolean isTransient = e.getSQLState() == null || e.getSQLState().matches("(01|08|25006|40|53|55|57|58).*");
+          if (!storesOutcome && (!isTransient || interrupted || System.nanoTime() - begin > MINUTE * 1e6)) throw e;
+          System.err.println("ql3: retrying after: " + e.getMessage());
+        }
+        try {
+          Thread.sleep(pause);
+        } catch (InterruptedException e) {
+          interrupted = true;
+        }
+      }
+    } finally {
+      if (interrupted) Thread.currentThread().interrupt();
+    }
+  }
+
+  private String[] query(String sql, Object... values) throws SQLException {
+    try (var connection = connections.open(); var statement = connection.prepareStatement(sql)) {
+      if (!connection.getAutoCommit()) throw new SQLException("dispatch needs a separate pool in autocommit mode", "25001");
+      connection.setNetworkTimeout(Runnable::run, 10_000);
+      for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);
+      var result = statement.executeQuery();
+      for (var warning = statement.getWarnings(); warning != null; warning = warning.getNextWarning()) {
+        // The standbys have not confirmed this commit, so a failover may undo it.
+        if (Set.of("01000", "57P01", "57P02").contains(warning.getSQLState())) throw warning;
+      }
+      result.next();
+      var row = new String[result.getMetaData().getColumnCount()];
+      for (int i = 0; i < row.length; i++) row[i] = Objects.toString(result.getObject(i + 1), "");
+      return row;
+    }
+  }
+
+  /** An action for HTTP. See docs/4-at-most-once/dispatch.md#choosing-the-outcome. */
+  public static Outcome post(HttpRequest request) throws Exception {
+    try {
+      int code = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
+      return new Outcome(switch (code) {
+        case 401, 403, 429 -> Status.NOT_SENT;
+        case 400, 402, 404, 405, 413, 415, 422 -> Status.FAILED;
+        default -> code / 100 == 2 ? Status.SUCCEEDED : Status.UNKNOWN;
+      }, "HTTP " + code);
+    } catch (ConnectException | HttpConnectTimeoutException e) {
+      return new Outcome(Status.NOT_SENT, e.toString());
+    }
+  }
+
+  public static void main(String[] args) throws SQLException {
+    String database = args[0], request = args[1], item = args[2];
+    URI url = URI.create(args[3]); // rejects the characters that JSON would have to escape
+    var http = HttpRequest.newBuilder(url).version(HttpClient.Version.HTTP_1_1).timeout(Duration.ofMinutes(1))
+        .POST(HttpRequest.BodyPublishers.ofString(request + " " + item)).build();
+    Status status;
+    try {
+      status = new Dispatch(() -> DriverManager.getConnection(database))
+          .once(request, item, "restart", "{\"url\": \"" + url + "\"}", () -> post(http)).status();
+      System.out.println(status);
+    } catch (NotDone e) {
+      status = e.status;
+      System.out.println(e.getMessage());
+    }
+    System.exit(status == Status.SUCCEEDED ? 0 : 9 + status.ordinal()); // Status is in the order of the exit codes 10 to 16.
   }
 }

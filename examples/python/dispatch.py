@@ -4,6 +4,7 @@
     dispatch.py DSN REQUEST ITEM URL        exit codes as those of `ql3 dispatch`
 """
 import json
+import socket
 import sys
 import urllib.error
 import urllib.request
@@ -12,8 +13,9 @@ import psycopg  # psycopg2 does as well
 from ql3 import NotSent, once
 
 EXITS = {"done": 0, "failed": 10, "busy": 11, "done_before": 12, "conflict": 13, "halted": 14, "unknown": 15, "not_sent": 16}
-# Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so can a redirect.
-REJECTED = {400, 401, 402, 403, 404, 405, 413, 415, 422, 429}
+# See docs/4-at-most-once/dispatch.md#choosing-the-outcome.
+TEMPORARY = {401, 403, 429}
+REJECTED = {400, 402, 404, 405, 413, 415, 422}
 
 
 class Refused(Exception):
@@ -33,11 +35,13 @@ def post(url, request, item):
         with urllib.request.build_opener(NoRedirects).open(url, body, timeout=60) as answer:
             return f"HTTP {answer.status}"
     except urllib.error.HTTPError as error:
+        if error.code in TEMPORARY:
+            raise NotSent(f"HTTP {error.code}") from error
         if error.code in REJECTED:
             raise Refused(f"HTTP {error.code}") from error
         raise
     except urllib.error.URLError as error:
-        if isinstance(error.reason, ConnectionRefusedError):
+        if isinstance(error.reason, (ConnectionRefusedError, socket.gaierror)):
             raise NotSent(error.reason) from error
         raise
 

@@ -13,8 +13,9 @@ import (
 	"ql3.invalid/ql3"
 )
 
-// Rejections that prove that nothing happened. A 5xx, 408 or 409 can follow the action, and so can a redirect.
-var rejected = []int{400, 401, 402, 403, 404, 405, 413, 415, 422, 429}
+// See docs/4-at-most-once/dispatch.md#choosing-the-outcome.
+var temporary = []int{401, 403, 429}
+var rejected = []int{400, 402, 404, 405, 413, 415, 422}
 
 // The client follows no redirect, because the result of a second request says nothing about the first.
 var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
@@ -62,6 +63,8 @@ func (r *reconciler) switchover(ctx context.Context, candidate string) (string, 
 	switch {
 	case answer.StatusCode/100 == 2:
 		return answer.Status, nil
+	case slices.Contains(temporary, answer.StatusCode):
+		return "", ql3.NotSent(errors.New(answer.Status))
 	case slices.Contains(rejected, answer.StatusCode):
 		return "", ql3.Failed(errors.New(answer.Status))
 	}

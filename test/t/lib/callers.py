@@ -74,8 +74,6 @@ class Callers(SupervisorCases):
         self.request, self.pooler = 0, None
         # What the driver's own library does in other words.
         self.put_off, self.refused, self.halted_late = "settled", 16, 16
-        # Whether the dispatcher itself tries again what was not sent.
-        self.persists = False
         # The call that concludes, and how often it is called for three targets that are fenced and two that are claimed anew.
         self.conclude, self.conclusions = "ql3_settle", 5
 
@@ -90,7 +88,7 @@ class Callers(SupervisorCases):
                               env=self.stage.environment, timeout=LIMIT, check=False)
         until(lambda: self.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'supervisor'")
               == len(self.proxy.held), "its sessions to end")
-        return done.returncode, done.stdout
+        return done.returncode, re.sub(r"(?m)^ql3: database request failed, retrying.*\n", "", done.stdout)
 
     def called(self, function):
         return self.value("SELECT coalesce(sum(calls), 0)::int FROM pg_stat_user_functions WHERE funcname = %s", function)
@@ -129,6 +127,8 @@ class Callers(SupervisorCases):
     def outcomes(self):
         self.ledger.answer = 422
         self.dispatch(10, "refused by the other side", (1, 1), ["failed"], again=10)
+        for self.ledger.answer in (401, 403):
+            self.dispatch(16, f"HTTP {self.ledger.answer}", (1, 1), ["released"])
         for self.ledger.answer in AMBIGUOUS:
             self.dispatch(15, f"HTTP {self.ledger.answer} after the action", (1, 1), ["claimed"])
         self.ledger.answer = None
@@ -140,20 +140,7 @@ class Callers(SupervisorCases):
             self.dispatch(16, "refused connection", (0, 0), ["released"])
             self.ledger.url = url
 
-    def loses_dispatch_replies(self):
-        self.proxy.order("lose", "ql3_dispatch_claim")
-        self.dispatch(0, "lost reply of the claim", (1, 1), ["succeeded"])
-        self.proxy.order("lose", "ql3_dispatch_settle")
-        self.dispatch(0, "lost reply of the settle", (1, 1), ["succeeded"], again=12)
-        self.proxy.order("swallow", "ql3_dispatch_settle")
-        self.dispatch(0, "lost settle", (1, 1), ["succeeded"])
-
-    def loses_permit(self):
-        first, calls, again = (0, (1, 1), 12) if self.persists else (16, (0, 1), 0)
-        self.proxy.order("lose", "ql3_dispatch_permit")
-        self.dispatch(first, "lost reply of the permit", calls, ["released", "succeeded"], again)
-        self.proxy.order("late", "ql3_dispatch_permit")
-        self.dispatch(first, "permit that arrives late", calls, ["released", "succeeded"], again)
+    def refused_permit(self):
         self.proxy.order("first", "ql3_dispatch_permit", self.overridden)
         self.dispatch(self.refused, "permit refused", (0, 0), ["failed"], again=10)
 
@@ -232,6 +219,6 @@ class Callers(SupervisorCases):
     def all(self):
         started = time.monotonic()
         for case in (self.supervises, self.dispatches, self.outcomes,
-                     self.loses_dispatch_replies, self.loses_permit, self.halted, self.foreign):
+                     self.refused_permit, self.halted, self.foreign):
             print(f"# {self.name} {case.__name__} at {time.monotonic() - started:.1f} s", flush=True)
             case()

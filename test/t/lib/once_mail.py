@@ -12,6 +12,7 @@ class MailServer(socketserver.ThreadingTCPServer):
 
     `hooks[address, moment]` is called once, at the moment "addressed" (nothing is delivered yet), "delivered" (the sender
     has no reply yet) or "acknowledged". If it returns true, the connection is dropped.
+    At the moments "recipient" (SMTP only) and "message", true gives a temporary rejection instead.
     """
 
     daemon_threads = True
@@ -48,10 +49,16 @@ class Smtp(socketserver.StreamRequestHandler):
                 address = line.partition(b"<")[2].partition(b">")[0].decode()
                 if self.server.drops(address, "addressed"):
                     return
+                if self.server.drops(address, "recipient"):
+                    self.wfile.write(b"450 greylisted\r\n")
+                    continue
             if verb == b"DATA":
                 self.wfile.write(b"354 continue\r\n")
                 if b".\r\n" not in self.rfile:
                     return
+                if self.server.drops(address, "message"):
+                    self.wfile.write(b"451 try later\r\n")
+                    continue
                 self.server.delivered.append(address)
                 if self.server.drops(address, "delivered"):
                     return
@@ -65,6 +72,9 @@ class Http(socketserver.StreamRequestHandler):
         headers = dict(line.lower().partition(b":")[::2] for line in iter(lambda: self.rfile.readline().strip(), b""))
         address = json.loads(self.rfile.read(int(headers[b"content-length"])))["item"]
         if self.server.drops(address, "addressed"):
+            return
+        if self.server.drops(address, "message"):
+            self.wfile.write(b"HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\n\r\n")
             return
         self.server.delivered.append(address)
         if not self.server.drops(address, "delivered"):
