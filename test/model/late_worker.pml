@@ -4,12 +4,12 @@
  *
  *   no_late_write        once the requeue has committed, the first run changes nothing
  *   job_is_not_lost      when the second worker dies, its job is still running, so it comes back
- *   own_run_is_accepted  a worker that has taken the job again can end it
+ *   no_new_take          the first worker cannot take the job again
  */
 #ifdef ALONE
 bit ALONE;
 #else
-bit no_late_write, job_is_not_lost, own_run_is_accepted;
+bit no_late_write, job_is_not_lost, no_new_take;
 #endif
 
 mtype = { waiting, running, ended };
@@ -75,14 +75,14 @@ active proctype first_worker() {
   od;
 
   atomic { !row_is_locked && job == waiting -> row_is_locked = 1 };
-  d_step {
-    printf("MSC: the first worker takes the job again\n");
-#ifndef NO_LIFT
-    fence_is_committed = 0;
-#endif
-    job = running; row_is_locked = 0 };
+  printf("MSC: the first worker tries to take the job again\n");
+#ifdef UNCHECKED_TAKE
+  is_refused = 0;
+#else
   check_fence();
-  assert(!is_refused || own_run_is_accepted)
+#endif
+  assert(is_refused || no_new_take);
+  row_is_locked = 0
 }
 
 active proctype second_worker() {
