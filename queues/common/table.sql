@@ -154,6 +154,8 @@ IF ql3_time_zone IS DISTINCT FROM 'UTC' THEN
     @fail_statement@
   ELSE
     @requeue_statement@
+  END IF;
+  IF NOT (must_fail AND @can_requeue@) THEN
     @then_statement@
   END IF;
   SET LOCAL search_path = pg_catalog, pg_temp;

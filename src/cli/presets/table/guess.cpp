@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <optional>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -25,23 +26,25 @@ SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT c.oid, n.nspname, c.relname, pg_get_userbyid(c.relowner),
        CASE WHEN n.nspname = 'public' THEN '' ELSE quote_ident(n.nspname) || '.' END
          || quote_ident(c.relname),
-       c.relname ~* 'job|task|queue|outbox|work', a.attname, quote_ident(a.attname),
-       CASE WHEN t.typcategory IN ('S', 'E', 'N') AND plain ~ '(status|state|phase)$' THEN 'status'
+       c.relname ~* 'job|task|queue|outbox|work|(^|_)runs?(_|$)|execution', a.attname, quote_ident(a.attname),
+       CASE WHEN t.typcategory IN ('S', 'E', 'N') AND plain ~ '(status|state|phase)(type)?$' THEN 'status'
             WHEN t.typcategory = 'B' THEN 'flag' WHEN NOT a.attnotnull THEN plain END,
        to_json(ARRAY(
          SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid
          UNION ALL
          SELECT (regexp_matches(source, '''([^'']+)''', 'g'))[1]
            FROM (SELECT pg_get_constraintdef(oid) FROM pg_constraint
-                  WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)
+                  WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey) OR contypid = t.oid
                  UNION ALL SELECT pg_get_expr(indpred, c.oid) FROM pg_index WHERE indrelid = c.oid
                  UNION ALL SELECT pg_get_expr(adbin, c.oid) FROM pg_attrdef
-                            WHERE adrelid = c.oid AND adnum = a.attnum) AS sources (source)))
+                            WHERE adrelid = c.oid AND adnum = a.attnum) AS sources (source))),
+       (SELECT substring(pg_get_expr(adbin, c.oid) FROM '^''([^'']+)''') FROM pg_attrdef
+         WHERE adrelid = c.oid AND adnum = a.attnum)
   FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
   JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
   JOIN pg_type AS t ON t.oid = a.atttypid,
        translate(lower(a.attname), '_ ', '') AS plain
- WHERE {} AND (plain ~ '(status|state|phase)$'
+ WHERE {} AND (plain ~ '(status|state|phase)(type)?$'
                OR plain ~ '^(is)?(running|locked|picked|processing|claimed|reserved)(at|by)?$'
                OR plain ~ '^(started|finished|completed|failed)at$')
  ORDER BY 6 DESC, n.nspname, c.relname, a.attnum)";
@@ -55,6 +58,7 @@ struct StateColumn {
   std::string sql;
   std::string role;  // "status", "flag", or the plain name of a column that can be NULL
   std::vector<std::string> labels;
+  std::string initial;  // its default
 };
 
 struct Candidate {
@@ -76,7 +80,10 @@ struct Guess {
   std::string running{edit_marker};
   std::vector<std::string> assignments;
   std::vector<std::string> doubts;  // With any, the command is only a template.
-  bool has_labels = false;          // the table has the statuses of a queue
+  bool has_labels = false;          // the table has the statuses of a queue, or of a log of runs
+  bool fails = false;               // the assignments are those of --fail
+  bool inserter_runs = false;
+  std::vector<std::string> conditions;  // what the user must check, even if it is complete
 };
 
 std::vector<Candidate> read_candidates(Connection& connection, std::string_view condition) {
@@ -88,9 +95,9 @@ std::vector<Candidate> read_candidates(Connection& connection, std::string_view 
     if (found.empty() || found.back().table.oid != text(0)) {
       found.push_back({{text(0), text(1), text(2), text(3)}, text(4), rows.boolean(row, 5), {}});
     }
-    found.back().columns.push_back(
-        {text(6), text(7), text(8),
-         nlohmann::json::parse(text(9)).get<std::vector<std::string>>()});
+    found.back().columns.push_back({text(6), text(7), text(8),
+                                    nlohmann::json::parse(text(9)).get<std::vector<std::string>>(),
+                                    text(10)});
   }
   return found;
 }
@@ -125,23 +132,54 @@ std::string status_clause(const StateColumn& status, const std::vector<std::stri
   return fmt::format("{} = {}", status.sql, sql_literal(labels.front()));
 }
 
+// A log of runs has no waiting state. A column whose only known value is its default may allow any.
+std::string failure_clause(const StateColumn& status, const std::vector<std::string>& failed,
+                           bool knows_only_default, Guess& guess) {
+  if (!failed.empty()) return status_clause(status, {failed.front()}, "failed", guess);
+  if (!knows_only_default) return status_clause(status, {}, "failed", guess);
+  const bool is_lower = std::islower(static_cast<unsigned char>(status.initial.front())) != 0;
+  const std::string label = is_lower ? "failed" : "FAILED";
+  guess.conditions.push_back(fmt::format("check that the application knows the value '{}'", label));
+  return status_clause(status, {label}, "failed", guess);
+}
+
 Guess guess_from_status(const ConnectionOptions& database, const TableName& table,
                         const StateColumn& status) {
   std::vector<std::string> labels = sampled_labels(database, table, status.name);
+  const bool has_rows = !labels.empty();
   labels.insert(labels.end(), status.labels.begin(), status.labels.end());
   const std::vector<std::string> running =
       labels_like(labels, {"running", "processing", "inprogress", "executing", "doing", "started",
                            "picked", "working", "claimed", "locked", "taken"});
-  const std::vector<std::string> waiting =
+  std::vector<std::string> waiting =
       labels_like(labels, {"queued", "pending", "ready", "waiting", "available", "todo", "enqueued",
                            "new", "created", "scheduled"});
+  if (std::ranges::count(waiting, status.initial) > 0 && waiting.size() > 1 && !has_rows)
+    waiting = {status.initial};
+  const std::vector<std::string> failed =
+      labels_like(labels, {"crashed", "failed", "failure", "error", "errored", "aborted"});
   Guess guess;
   guess.running = status_clause(status, running, "running", guess);
-  guess.assignments = {status_clause(status, waiting, "waiting", guess)};
-  guess.has_labels = !running.empty() && !waiting.empty();
+  guess.inserter_runs = std::ranges::count(running, status.initial) > 0;
+  guess.fails = guess.inserter_runs || (waiting.empty() && !running.empty() && !failed.empty());
+  guess.assignments = {
+      guess.fails
+          ? failure_clause(status, failed, guess.inserter_runs && status.labels.size() == 1, guess)
+          : status_clause(status, waiting, "waiting", guess)};
+  guess.has_labels = !running.empty() && (guess.fails || !waiting.empty());
   if (!guess.has_labels) return guess;
-  const Restoration found =
-      compare_rows(database, table, {status.name, waiting.front(), running.front()});
+  if (guess.inserter_runs) {
+    guess.conditions.emplace_back(
+        "keep --inserter-runs only if the process that inserts a row also executes it");
+  } else if (guess.fails) {
+    guess.conditions.emplace_back(
+        "no known value means waiting, so a dead worker's job is marked as failed");
+  } else if (!has_rows) {
+    guess.conditions.emplace_back(
+        "there are no rows to compare, so check that a worker takes the row that --requeue leaves");
+  }
+  const Restoration found = compare_rows(
+      database, table, {status.name, guess.fails ? "" : waiting.front(), running.front()});
   for (const std::string& column : found.cleared) guess.assignments.push_back(column + " = NULL");
   guess.doubts.insert(guess.doubts.end(), found.doubts.begin(), found.doubts.end());
   return guess;
@@ -170,20 +208,31 @@ Guess guess_from_locks(const Candidate& candidate) {
 }
 
 Guess guess_options(const ConnectionOptions& database, const Candidate& candidate) {
-  const StateColumn* const status = candidate.with_role({"status"});
-  return status == nullptr ? guess_from_locks(candidate)
-                           : guess_from_status(database, candidate.table, *status);
+  std::optional<Guess> first;
+  for (const StateColumn& column : candidate.columns) {
+    if (column.role != "status") continue;
+    Guess guess = guess_from_status(database, candidate.table, column);
+    if (guess.has_labels) return guess;
+    if (!first) first = std::move(guess);
+  }
+  return first ? *first : guess_from_locks(candidate);
 }
 
 std::string command_with(std::string_view command, const std::string& table, Guess guess) {
+  const bool is_template = !guess.doubts.empty();
+  if (is_template) guess.assignments.emplace_back(edit_marker);
+  std::vector<std::string> notes = guess.doubts;
+  notes.insert(notes.end(), guess.conditions.begin(), guess.conditions.end());
   std::string evidence;
-  if (!guess.doubts.empty()) {
-    guess.assignments.emplace_back(edit_marker);
-    evidence = fmt::format("in {}, {}. Edit this template: ", table, fmt::join(guess.doubts, "; "));
+  if (!notes.empty()) {
+    evidence = fmt::format("in {}, {}{}: ", table, fmt::join(notes, "; "),
+                           is_template ? ". Edit this template" : "");
   }
-  return fmt::format("{}ql3 {} --table {} --running {} --requeue {}", evidence, command,
+  return fmt::format("{}ql3 {} --table {} --running {} {} {}{}", evidence, command,
                      shell_word(table), shell_word(guess.running),
-                     shell_word(fmt::format("{}", fmt::join(guess.assignments, ", "))));
+                     guess.fails ? "--fail" : "--requeue",
+                     shell_word(fmt::format("{}", fmt::join(guess.assignments, ", "))),
+                     guess.inserter_runs ? " --inserter-runs" : "");
 }
 
 }  // namespace

@@ -82,7 +82,9 @@ std::vector<std::string> idle_options(const Settings& settings, const TableOptio
   if (!cause.empty()) {
     for (const auto& [option, value] :
          {std::pair("--requeue", options.requeue), std::pair("--then", options.then)}) {
-      if (!value.empty()) notes.push_back(fmt::format("{} never runs, because {}", option, cause));
+      // Without --requeue, --then follows --fail.
+      if (value.empty() || options.requeue.empty()) continue;
+      notes.push_back(fmt::format("{} never runs, because {}", option, cause));
     }
     if (!options.fail_when.empty()) {
       notes.push_back(fmt::format("--fail-when has no effect, because {}", cause));

@@ -15,7 +15,7 @@ constexpr auto sampling_limit = std::chrono::seconds(30);
 
 // For each column but the status and the key: whether to clear it, or the doubt that it raises. A
 // plain name is in lower case, without separators. Without a waiting row, the defaults show one.
-// No value of a row leaves the server.
+// In an empty table, only a column's name can raise a doubt. No value of a row leaves the server.
 constexpr const char* comparison_expression = R"(
 WITH labels (status, waiting, running) AS (SELECT {1}::text, {2}::text, {3}::text),
 sample AS (
@@ -24,7 +24,8 @@ sample AS (
          LATERAL (SELECT * FROM (SELECT * FROM @table@ LIMIT 200000) AS j
                    WHERE j.{0}::text = label LIMIT 100) AS j),
 totals AS (SELECT count(*) FILTER (WHERE NOT is_running) AS waiting_rows,
-                  count(*) FILTER (WHERE is_running) AS running_rows FROM sample),
+                  count(*) FILTER (WHERE is_running) AS running_rows,
+                  NOT EXISTS (SELECT FROM @table@) AS is_empty FROM sample),
 columns AS (
   SELECT attnum, attname, attnotnull, translate(lower(attname), '_ ', '') AS plain, adbin,
          substring(pg_get_expr(adbin, attrelid) FROM '^''?([^''(]*)(?:''::.*)?$') AS constant,
@@ -37,12 +38,14 @@ columns AS (
 findings AS (
   SELECT attnum, quote_ident(attname) AS name, CASE
     WHEN attname = status THEN CASE
+      WHEN is_empty OR waiting = '' THEN NULL
       WHEN waiting_rows + running_rows = 0 THEN 'has neither value in any sampled row'
       WHEN waiting_rows = 0 AND constant IS DISTINCT FROM waiting
         THEN 'has the waiting value in no sampled row, and not by default' END
-    WHEN strpos(array_to_string(in_waiting, ' '), waiting) > 0
+    WHEN waiting <> '' AND strpos(array_to_string(in_waiting, ' '), waiting) > 0
          OR strpos(array_to_string(in_running, ' '), running) > 0 THEN 'repeats the status'
-    WHEN plain ~ '(status|state|phase)$' THEN 'may be a second status'
+    WHEN plain ~ '(status|state|phase)(id|name|type)?$' THEN 'may be a second status'
+    WHEN waiting = '' THEN NULL
     WHEN plain ~ '^(is)?(locked|reserved|claimed|picked|started|taken|running|processing)'
          OR plain ~ '^(worker|lock|lease|claim)(id|name|token|owner|until|expiresat)?$|heartbeat'
       THEN CASE WHEN attnotnull OR adbin IS NOT NULL OR w.set > 0
@@ -53,6 +56,8 @@ findings AS (
     WHEN w.set = 0 AND adbin IS NULL AND NOT attnotnull THEN CASE
       WHEN r.set > 0 THEN 'is set in running rows, and in no sampled waiting row'
       WHEN running_rows = 0 AND plain !~ '^(finished|completed|failed)at$|error|result'
+           AND (NOT is_empty
+                OR plain ~ 'node|host|own|work|runner|agent|executor|server|instance|assign|lock|token|pid$|by$|^start')
         THEN 'may be set when a job is taken, because no sampled row is running' END
     WHEN running_rows > 0 AND usual.value IS NOT NULL
          AND (usual.value = ANY (in_running)) IS NOT TRUE

@@ -10,7 +10,7 @@ namespace ql3::cli::presets {
 
 struct StatusLabels {
   std::string column;
-  std::string waiting;
+  std::string waiting;  // empty for a log of runs, whose rows are failed instead
   std::string running;
 };
 
