@@ -117,7 +117,7 @@ SELECT j.id,
   LEFT JOIN @home@.@records@ AS a ON a.id = j.id
  CROSS JOIN LATERAL (SELECT CASE WHEN isfinite(j.lost_at) THEN j.lost_at ELSE @attached_at@ END
                     ) AS t (lost_at)
- CROSS JOIN LATERAL (SELECT CASE WHEN @has_pid@ AND @reports_children@
+ CROSS JOIN LATERAL (SELECT CASE WHEN @reports_children@
                                  THEN @home@.@prefix@_child_state(
                                         i.incarnation, @home@.@prefix@_job_pid(j.id::text, j.keys), NULL,
                                         j.started_at, j.started_at) END) AS c (state)

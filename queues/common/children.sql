@@ -52,6 +52,22 @@ BEGIN
   RETURN @names_sessions@;
 END $$;
 
+-- A restarter inside the wrapper, such as supervisord or a shell loop, hides the worker's death. A job
+-- from before its last replacement is child_missing: nothing shows which process had taken it.
+ALTER TABLE @home@.@prefix@_incarnations
+  ADD COLUMN IF NOT EXISTS restarter   text,
+  ADD COLUMN IF NOT EXISTS replaced_at timestamptz;
+
+CREATE OR REPLACE FUNCTION @home@.@prefix@_incarnation_restarter(tag text, its_name text, age_ms bigint)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE @home@.@prefix@_incarnations
+     SET restarter = left(its_name, 40), replaced_at = now() - age_ms * interval '1 ms',
+         children_at = CASE WHEN age_ms IS NULL THEN children_at ELSE statement_timestamp() END
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
 -- The state of a live wrapper's job, or NULL if nothing suggests that its process has ended.
 -- written_at is the last write to the job by that worker, which shows that it was not lost before.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_child_state(
@@ -62,6 +78,7 @@ BEGIN
     SELECT CASE WHEN job_pid = ANY (i.children) THEN NULL
                 WHEN e.ended_at >= written_at
                 THEN CASE WHEN e.is_session THEN 'child_missing' ELSE 'child_exited' END
+                WHEN written_at < i.replaced_at THEN 'child_missing'
                 -- A job that crashes its process at once ends it before the wrapper has seen it.
                 WHEN job_pid <> ALL (i.children) AND taken_at < i.children_at - interval '5 s'
                 THEN 'child_missing' END

@@ -16,7 +16,9 @@ a.incarnation,
        CASE WHEN @taken_at@ > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END
 
 -- Define: live_state
-i.incarnation_state
+coalesce(CASE WHEN @reports_children@
+                     THEN @home@.@prefix@_child_state(i.incarnation, NULL, NULL, @taken_at@, @taken_at@) END,
+                i.incarnation_state)
 
 -- Whether the source knows the PID of a job's process, or the session that took it; see children.sql.
 -- Define: names_pids

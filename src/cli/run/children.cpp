@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 
 #include <unistd.h>
 
@@ -25,22 +26,41 @@ bool has_ended(const ProcessKey& process) {
   return kill(process.first, 0) != 0 && errno == ESRCH;
 }
 
-// The workers that a process manager starts are recognized by their database connections. The port
-// tells those from a download by git or ffmpeg. A worker may use a pooler that the wrapper does
-// not.
+bool is_private_socket(const OpenSocket& socket) { return socket.is_local && !socket.is_stdio; }
+
+std::set<int> wrappers_remote_ports() {
+  return remote_ports("self", open_sockets("self").value_or(std::vector<OpenSocket>()));
+}
+
+// The port tells a database connection from a download by git or ffmpeg. A worker may use a pooler
+// that the wrapper does not.
+bool uses_database_port(const std::string& process, const std::vector<OpenSocket>& sockets) {
+  const std::set<int> ports = remote_ports(process, sockets);
+  if (ports.empty()) return false;
+  std::set<int> database_ports = wrappers_remote_ports();
+  database_ports.insert({5432, 6432, 6543});  // PostgreSQL, PgBouncer and Supavisor
+  const char* const variable = std::getenv("DATABASE_URL");
+  const std::string url = variable == nullptr ? "" : variable;
+  return std::ranges::any_of(ports, [&](int port) {
+    return database_ports.contains(port) ||
+           url.find(':' + std::to_string(port) + '/') != std::string::npos;
+  });
+}
+
+// The workers that a process manager starts are recognized by their database connections.
 bool may_use_database(const std::string& process) {
   const auto sockets = open_sockets(process);
-  const auto is_private = [](const OpenSocket& each) { return each.is_local && !each.is_stdio; };
-  if (!sockets || std::ranges::any_of(*sockets, is_private)) return true;
-  const std::set<int> ports = remote_ports(process, *sockets);
-  if (ports.empty()) return false;
-  std::set<int> database_ports =
-      remote_ports("self", open_sockets("self").value_or(std::vector<OpenSocket>()));
-  database_ports.insert({5432, 6432, 6543});  // PostgreSQL, PgBouncer and Supavisor
-  return std::ranges::any_of(ports, [&](int port) { return database_ports.contains(port); });
+  return !sockets || std::ranges::any_of(*sockets, is_private_socket) ||
+         uses_database_port(process, *sockets);
 }
 
 }  // namespace
+
+bool has_database_socket(const std::string& process) {
+  const auto sockets = open_sockets(process).value_or(std::vector<OpenSocket>());
+  return uses_database_port(process, sockets) ||
+         (std::ranges::any_of(sockets, is_private_socket) && wrappers_remote_ports().empty());
+}
 
 bool Children::can_see() { return own_proc_entry() == std::to_string(getpid()); }
 

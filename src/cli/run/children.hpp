@@ -24,6 +24,9 @@ struct ChildExit {
   Clock::Time seen_at;  // the process had ended by then
 };
 
+// Whether the process has a socket of the kind through which the database is reached.
+bool has_database_socket(const std::string& process);
+
 class Children {
  public:
   struct Child {

@@ -25,45 +25,9 @@ constexpr const char* catalog_mark = R"(
 // records comes later in the WAL. A missing standby must therefore not hold them up.
 constexpr const char* local_commit = "pg_catalog.set_config('synchronous_commit', 'local', true)";
 
-// Any role could create objects with these names, and the wrapper would run its code. Without
-// --schema, a table is therefore trusted only if the worker's role already depends on its owner.
-// A preset's table in ql3's own schema names the queue's schema in its comment. It counts as being
-// there only if its owner has a relation in that schema.
-constexpr const char* incarnation_tables_query = R"(
-SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
-       $1::text[] IS NOT NULL
-       OR pg_catalog.pg_has_role(session_user, c.relowner, 'MEMBER')
-          AND NOT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = session_user)
-       OR pg_catalog.pg_has_role(c.relowner, (SELECT datdba FROM pg_catalog.pg_database
-                                               WHERE datname = current_catalog), 'MEMBER')
-       OR home.nspname = ANY (pg_catalog.current_schemas(false))
-          AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE'),
-       c.oid,
-       '_incarnation_stop' = ANY (suffixes), '_incarnation_witness' = ANY (suffixes),
-       c.reltuples > 10000, {}, '_tag_in' = ANY (suffixes),
-       '_incarnation_shutdown' = ANY (suffixes), '_incarnation_fenced' = ANY (suffixes)
-  FROM pg_catalog.pg_class AS c
-  JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
- CROSS JOIN LATERAL (
-       SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
-         FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
-                      ('_incarnation_shutdown'), ('_incarnation_fenced')) AS wanted (suffix)
-        WHERE (SELECT true FROM pg_catalog.pg_proc
-                WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
-                  AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
-       ) AS functions (suffixes)
- CROSS JOIN LATERAL (
-       SELECT s.oid, s.nspname FROM pg_catalog.pg_namespace AS s
-        WHERE s.oid = n.oid
-           OR 'ql3 leases of schema ' || s.nspname::text
-              = (SELECT description FROM pg_catalog.pg_description
-                  WHERE objoid = c.oid AND classoid = c.tableoid AND objsubid = 0)
-              AND EXISTS (SELECT FROM pg_catalog.pg_class AS r
-                           WHERE r.relnamespace = s.oid AND r.relowner = c.relowner)
-        ORDER BY s.oid = n.oid LIMIT 1) AS home
- WHERE c.relname ~ '^ql3[a-z0-9_]*_incarnations$' AND c.relkind = 'r' AND c.relpersistence <> 't'
-   AND ($1::text[] IS NULL OR n.nspname::text = ANY ($1::text[])
-        OR home.nspname::text = ANY ($1::text[]) OR c.oid = ANY ($2::oid[])))";
+constexpr const char* incarnation_tables_query =
+#include "cli/run/sql/tables.sql.inc"
+    ;
 
 // After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
 constexpr const char* tagged_sessions_query = R"(
@@ -251,6 +215,17 @@ void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_fo
 
 bool Registry::is_fenced(const std::string& table) {
   return call(table, "fenced($1::text)", {launch_.self.tag}).boolean(0, 0);
+}
+
+void Registry::report_restarter(TableGroup tables, const std::string& name,
+                                std::optional<Clock::Time> replaced_at) {
+  const std::string age =
+      replaced_at ? std::to_string((BootClock::now() - *replaced_at) / Milliseconds(1)) : "NULL";
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_restarter($1::text, '{}'::text, {}::bigint)::text, NULL, NULL", prefix,
+                       name, age);
+  };
+  call_each(tables, branch, false);
 }
 
 Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {

@@ -25,7 +25,7 @@ struct IncarnationTable {
   bool is_crowded = false;      // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;     // its source finds QL3_WORKER in the job's row, and needs no tag
   bool has_revision_5 = false;  // it takes test connections and shutdowns, and times stalls
-  bool has_revision_6 = false;  // it stops fenced workers
+  bool has_revision_6 = false;  // it stops fenced workers, and takes reports of restarters
 };
 
 // Tables that are served in one transaction.
@@ -121,6 +121,9 @@ class Registry {
   virtual std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
+  // `name` is one of the fixed names of restarts.cpp.
+  void report_restarter(TableGroup tables, const std::string& name,
+                        std::optional<Clock::Time> replaced_at);
   bool is_fenced(const std::string& table);
   // The time since the worker last took a job, up to `longest`; zero if it may have one.
   Milliseconds idle_time(TableGroup tables, Milliseconds longest);
