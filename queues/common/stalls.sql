@@ -79,6 +79,16 @@ BEGIN
    GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
 END $$;
 
+-- For "ql3 doctor": the queues in which every live worker that has served them is running a job.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_busy_queues() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT @noted_queue@ FROM @home@.@prefix@_queue_takes AS t
+    JOIN @home@.@prefix@_incarnation_states AS i ON i.incarnation = t.worker AND i.incarnation_state = 'running'
+   GROUP BY t.name HAVING bool_and((t.worker IN (SELECT @home@.@prefix@_busy_workers())) IS TRUE);
+END $$;
+
 -- The open transactions that may be taking a job, or keeping workers from that. One that waits for its
 -- client and has locked no row does neither.
 --

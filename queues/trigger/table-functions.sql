@@ -109,7 +109,7 @@ BEGIN
   RETURN CASE
     WHEN doubt = 'taken' THEN
       'The process that took this job was not started by ql3 run, or its tag did not reach the '
-      'database.'
+      'database. If it only records the jobs of others, use --worker instead.'
     WHEN doubt = 'inserted' AND @inserter_runs@ THEN
       'The process that inserted this running job was not started by ql3 run.'
     WHEN doubt = 'inserted' THEN
@@ -135,7 +135,7 @@ BEGIN
       'This job was changed without being recorded, for example while triggers were disabled.'
     WHEN doubt = 'handoff' THEN
       'The process that took this job has ended, but it may have handed the job on. Recovery starts '
-      'once a worker has both taken and finished a job.'
+      'once a worker has both taken and finished a job. If it does hand jobs on, use --worker.'
 @limit_advice@
   END;
 END $$;

@@ -65,6 +65,7 @@ false
       job_id := CASE WHEN @reparse@ THEN @id:NEW@ END;
       job_keys := CASE WHEN @reparse@ THEN @keys:NEW@ END;
       IF change OPERATOR(pg_catalog.=) 'inserted' AND NOT @inserter_runs@ THEN
+        PERFORM @home@.@prefix@_note_inserter() WHERE @has_tag@;
         writer := '';
       ELSIF change OPERATOR(pg_catalog.<>) 'written' AND @note_is_due@ THEN
         IF change OPERATOR(pg_catalog.=) 'taken' THEN

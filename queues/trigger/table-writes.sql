@@ -277,6 +277,26 @@ EXCEPTION WHEN OTHERS OR assert_failure THEN
   RETURN NULL;
 END $$;
 
+-- For "ql3 doctor": a wrapped process has inserted a running row, which ql3 would not recover without
+-- --inserter-runs. A finished run leaves no other trace of that.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_note_inserter() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '1ms' AS $$
+DECLARE
+  tag constant text := substring(current_setting('application_name') FROM 'ql3:[0-9a-f]{16}');
+BEGIN
+  INSERT INTO @home@.@prefix@_takers (id, noted_at, client_name, last_take)
+  SELECT 'inserter ' || tag, statement_timestamp(), tag, 0
+   WHERE tag IS NOT NULL AND pg_relation_size('@home@.@prefix@_takers') < 8 * 1024 * 1024
+      ON CONFLICT DO NOTHING;
+  IF FOUND AND current_setting('transaction_isolation') = 'read committed' THEN
+    DELETE FROM @home@.@prefix@_takers
+     WHERE id IN (SELECT id FROM @home@.@prefix@_takers WHERE id LIKE 'inserter %'
+                   ORDER BY noted_at DESC OFFSET 1000 FOR UPDATE SKIP LOCKED);
+  END IF;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  NULL;
+END $$;
+
 -- Records the rows that were inserted as running. Their holder is unknown, so that an xmin that is
 -- wrong because of a savepoint changes only the advice.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_inserted() RETURNS trigger
@@ -297,6 +317,7 @@ BEGIN
         FROM ql3_new_rows AS j WHERE @running:j@ AND @reparse@
           @replace_record@;
       PERFORM pg_catalog.set_config('lock_timeout', ql3_timeout, true);
+      PERFORM @home@.@prefix@_note_inserter() WHERE @has_tag@;
       IF pg_catalog.random() OPERATOR(pg_catalog.<) @prune_rate@ THEN
         PERFORM @home@.@prefix@_prune();
       END IF;

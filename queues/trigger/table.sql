@@ -6,9 +6,9 @@
 
 -- Section: identity
 -- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
--- Limitation: a job that is handed to another process without a write to its row can be requeued
--- while it runs, because ql3 sees only the process that marked it as running. If your jobs are
--- handed on, let the executor write a column, and add it to --running: AND worker_id IS NOT NULL.
+-- Limitation: ql3 assumes that the process that marks a job as running also executes it. A job that is
+-- handed to another process without a write to its row can be requeued while it runs. If an API server
+-- or a launcher writes the rows for your workers, do not wrap it. Use --worker and --started instead.
 
 -- Define: create_records
 CREATE TABLE IF NOT EXISTS @home@.@records@ (

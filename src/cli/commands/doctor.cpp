@@ -81,9 +81,10 @@ void print_diagnosis_text(findings::Report report, const std::string& dsn) {
     const bool is_failure = finding.severity == findings::Severity::fail;
     const std::string subject =
         finding.subject.empty() ? "" : fmt::format("{:<{}}  ", printable(finding.subject), width);
-    const std::string fix = finding.full_fix(dsn);
-    fmt::print("{:<4}  {}{}{}\n", is_failure ? "FAIL" : name_of(finding.severity), subject,
-               printable(statement_of(finding)), fix.empty() ? "" : ": " + printable_command(fix));
+    const std::string cause =
+        fmt::format("{:<4}  {}{}", is_failure ? "FAIL" : name_of(finding.severity), subject,
+                    printable(statement_of(finding)));
+    fmt::print("{}\n", findings::with_fix(cause, printable_command(finding.full_fix(dsn))));
   }
 }
 

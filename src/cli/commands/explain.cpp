@@ -58,7 +58,7 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
                     summary_of(*job),
                     {{"worker", job->worker.name},
                      {"run", job->run_id},
-                     {"evidence", job->reason},
+                     {"evidence", cause_of(*job)},
                      {"checked", oncall::ago(job->check_age)}},
                     suggestions_for(*job)};
   if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);

@@ -12,6 +12,7 @@
 #include "cli/log.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/jobs.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
@@ -193,6 +194,10 @@ void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueO
           {{"kind", options.kind}, {"id", job.id}, {"attempt", job.attempt}, {"result", result}});
       continue;
     }
+    if (result == "discarded" && oncall::only_fails_jobs(options.kind)) {
+      fmt::print("{} discarded: it was marked as failed, as --fail specifies\n", printable(job.id));
+      continue;
+    }
     std::string why = oncall::rejection_text(result);
     if (result == "alive" || result == "unchecked") {
       why += oncall::stop_suggestion(job)
@@ -231,8 +236,9 @@ int requeue_jobs(const RequeueOptions& options) {
   }
   print_requeue_results(items, options);
   if (!ids_with_result(items, "in_doubt").empty()) return unreachable;
-  const bool complete = std::all_of(items.begin(), items.end(), [](const RequeueItem& item) {
-    return item.is_eligible() || item.result == "requeued";
+  const bool complete = std::all_of(items.begin(), items.end(), [&](const RequeueItem& item) {
+    return item.is_eligible() || item.result == "requeued" ||
+           (item.result == "discarded" && oncall::only_fails_jobs(options.kind));
   });
   return complete && !items.empty() ? done : not_converged;
 }

@@ -8,6 +8,7 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
 #include "client/clock.hpp"
 #include "client/store_error.hpp"
@@ -52,9 +53,15 @@ std::string await_stop(oncall::WorkerStop& stop, Milliseconds grace) {
   }
 }
 
+bool has_closed_run(const oncall::StopReply& reply, const StopOptions& options) {
+  return reply.result == "discarded" && oncall::only_fails_jobs(options.kind);
+}
+
 void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
                        const StopOptions& options) {
-  const std::string meaning = oncall::stop_result_text(reply.result);
+  const std::string meaning = has_closed_run(reply, options)
+                                  ? "it was marked as failed, as --fail specifies"
+                                  : oncall::stop_result_text(reply.result);
   if (!options.database.json) {
     fmt::print("{} {}{}\n", printable(job.id), printable(reply.result),
                meaning.empty() ? "" : ": " + meaning);
@@ -93,6 +100,7 @@ int stop_worker_and_requeue(const StopOptions& options) {
     }
   }
   print_stop_result(job, reply, options);
+  if (has_closed_run(reply, options)) return done;
   return reply.result == "requeued" || reply.result == "eligible" ? done : not_converged;
 }
 

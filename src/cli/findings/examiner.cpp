@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/compat/messages.hpp"
 #include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/control/routing.hpp"
@@ -42,6 +43,7 @@ HAVING coalesce(pg_sequence_last_value(
          pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass), -2) + 1
        < coalesce(date_part('epoch', max(noted_at)), 0)
    AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths)
+   AND NOT EXISTS (SELECT FROM @home@.@prefix@_takers WHERE id LIKE 'inserter %')
    AND (pg_stat_get_tuples_deleted('@table@'::regclass) > 0
         OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
 
@@ -111,7 +113,7 @@ class Examination {
       // An observer need not be able to read the queue's tables, nor a standby the unlogged ones.
       add(failure("unreadable",
                   fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
-                  is_denied && message.find("connect as") == std::string::npos ? fix : "")
+                  is_denied && !compat::advises_a_login(message) ? fix : "")
               .of(queue == nullptr ? "" : queue->settings.kind))
           .is_advisory = is_denied || is_read_only_;
       return false;
@@ -281,13 +283,12 @@ class Examination {
       add_advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind));
       return true;
     }
-    const std::string damage = reader.damage(queue);
-    if (damage.empty()) return true;
-    const bool is_harmless =
-        damage.ends_with("recovery continues") || damage.ends_with("recovery is slow");
+    const presets::Damage damage = reader.damage(queue);
+    if (damage.text.empty()) return true;
+    const bool is_harmless = damage.is_harmless;
     const std::string fix = "run " + presets::repair_command(queue);
     Finding& finding =
-        add((is_harmless ? warning : failure)("preset_damaged", damage, fix).of(kind));
+        add((is_harmless ? warning : failure)("preset_damaged", damage.text, fix).of(kind));
     if (is_harmless) return true;
     finding.state = "unreadable";
     finding.title = "Cannot read the source of " + kind;

@@ -80,7 +80,24 @@ Wrapper wrapper_of(const nlohmann::json& row, const presets::Queue& queue) {
           .refusal = text_of(whole, "refusal"),
           .is_outlived = row.at("is_outlived") == true,
           .has_lost_jobs = is_set("forfeited"),
-          .has_own_pool = is_set("has_own_pool")};
+          .has_own_pool = is_set("has_own_pool"),
+          .restarter = text_of(whole, "restarter")};
+}
+
+// The second column is takers_finish of queues/trigger/table.sql.
+constexpr const char* table_writers_query = R"(
+SELECT ARRAY(SELECT client_name FROM @home@.@prefix@_takers
+              WHERE id LIKE 'inserter %' AND NOT @inserter_runs@) AS inserters,
+       coalesce(bool_or(by_taker), @home@.@prefix@_inferred_ending()) AS takers_finish
+  FROM @home@.@prefix@_endings)";
+
+void add_table_writers(inspect::QueueReader& reader, const presets::Queue& queue, Fleet& fleet) {
+  constexpr int first_revision_with_inserters = 6;
+  fleet.attach_command = presets::repair_command(queue);
+  if (queue.installed_revision < first_revision_with_inserters) return;
+  const nlohmann::json row = reader.rows(queue, table_writers_query).at(0);
+  fleet.inserters = row.at("inserters").get<std::set<std::string>>();
+  fleet.hands_jobs_on = row.at("takers_finish") == false;
 }
 
 }  // namespace
@@ -104,6 +121,8 @@ Fleet read_fleet(inspect::QueueReader& reader, const presets::Queue& queue) {
                             !text_of(row, "incarnation").empty(), text_of(row, "worker"),
                             row.at("age").get<double>()});
   }
+  if (queue.preset.name == presets::custom_table_preset && !fleet.reads_names)
+    add_table_writers(reader, queue, fleet);
   return fleet;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct Wrapper {
   bool is_outlived = false;      // it is silent, and its worker has just sent a statement
   bool has_lost_jobs = false;    // they were requeued while it was presumed dead
   bool has_own_pool = false;     // its pooler runs on its own host
+  std::string restarter = {};    // what starts its worker again inside the wrapper
 };
 
 struct Session {
@@ -58,6 +60,11 @@ struct Fleet {
   std::vector<Taker> takers;  // newest first
   std::string schema;         // the queue's
   bool reads_names = false;   // there is no trigger, and the takers are the names in the job table
+  // Only for a table of the application's own, with triggers:
+  std::string attach_command = {};
+  std::set<std::string> inserters =
+      {};                      // tags that have inserted running rows without --inserter-runs
+  bool hands_jobs_on = false;  // jobs have ended, but none through the process that took it
 };
 
 // The tag with which a session's name begins, or an empty string.

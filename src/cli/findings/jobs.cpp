@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/compat/messages.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
 
@@ -161,7 +162,7 @@ void add_example(Finding& finding, JobSource& source) {
       finding.example += fmt::format(", for which the queue has {}", own);
     }
     finding.advice = job->advice;
-    if (job->advice.starts_with("Two live workers")) finding.check = "runs_twice";
+    if (compat::advice_means_two_runs(job->advice)) finding.check = "runs_twice";
     if (job->has_live_holder && !job->worker.tagged && finding.state != "parked") {
       finding.text = "a live worker holds the job, but another process has written it too";
       finding.remedy.reset();

@@ -11,6 +11,12 @@
 
 namespace ql3::cli::findings {
 
+std::string with_fix(const std::string& cause, const std::string& fix) {
+  constexpr std::size_t line_width_max = 100;
+  if (fix.empty()) return cause;
+  return cause + (cause.size() + fix.size() < line_width_max ? ": " : "\n      fix: ") + fix;
+}
+
 void print_counts(const oncall::Overview& overview) {
   fmt::print("{:<16}", "kind");
   for (const char* const state : oncall::job_states) fmt::print(" {:>9}", state);
@@ -59,8 +65,8 @@ void print_attention(const Report& report, const std::string& dsn) {
     const bool is_hidden = each.is_advisory && each.check == "unreadable" && !each.kind.empty();
     const bool is_warning = each.severity == Severity::warn && !each.is_advisory;
     if (each.needs_attention() || !(is_hidden || is_warning)) continue;
-    fmt::print("warning: {}: {}{}{}\n", printable(each.heading()), printable(each.text),
-               each.fix.empty() ? "" : ": ", printable(each.fix));
+    const std::string cause = fmt::format("warning: {}: {}", each.heading(), each.text);
+    fmt::print("{}\n", with_fix(printable(cause), printable(each.fix)));
   }
 }
 

@@ -7,6 +7,9 @@
 
 namespace ql3::cli::findings {
 
+// A finding's line. If that would be long, the fix gets a second one.
+std::string with_fix(const std::string& cause, const std::string& fix);
+
 void print_counts(const oncall::Overview& overview);
 // What needs attention, and the warnings. It leaves out dispatches, for which there are sections.
 void print_attention(const Report& report, const std::string& dsn);

@@ -27,7 +27,40 @@ Finding missing_witness(const Wrapper& wrapper, bool shares_role) {
                   : "give at least two workers, and their successors, the same login");
 }
 
+const char* basis_of(Proof proof) {
+  if (proof == Proof::tag_only) return "no job of it was seen yet, only its tag";
+  if (proof == Proof::job) return "it has taken a job under its tag";
+  return "it has marked a job as running, and is assumed to execute it";
+}
+
 }  // namespace
+
+std::string unless_recorder(const std::string& fix, const Fleet& fleet) {
+  if (fleet.attach_command.empty()) return fix;
+  return fix +
+         "; but if one process only records the jobs of others, as an API server does, leave it "
+         "unwrapped, store each worker's QL3_WORKER in the row, and pass --worker and --started";
+}
+
+std::optional<Finding> unrecovered_rows_of(const Fleet& fleet) {
+  const auto is_live_inserter = [&](const Wrapper& each) {
+    return each.is_live && fleet.inserters.contains(each.tag);
+  };
+  // Under cron, no wrapper is alive between two runs.
+  if (std::ranges::any_of(fleet.wrappers, is_live_inserter) ||
+      (!fleet.inserters.empty() && fleet.takers.empty())) {
+    return failure("inserted_running",
+                   "a wrapped process inserts rows as running, and ql3 would not recover those",
+                   unless_recorder(fmt::format("if it executes them, run {} --inserter-runs",
+                                               fleet.attach_command),
+                                   fleet));
+  }
+  if (!fleet.hands_jobs_on) return std::nullopt;
+  return failure(
+      "jobs_handed_on",
+      "no job was ended by the process that took it, so ql3 would not recover that process's jobs",
+      unless_recorder("let a worker finish one job", fleet));
+}
 
 std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   if (!wrapper.presume_after) return std::nullopt;
@@ -62,7 +95,15 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   return std::nullopt;
 }
 
-Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all) {
+Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all, Proof proof) {
+  if (!wrapper.restarter.empty()) {
+    return warning(
+        "restarter",
+        fmt::format(
+            "{} restarts the worker inside ql3 run, so a dead worker's jobs are not recovered",
+            wrapper.restarter),
+        "put ql3 run inside the restarter, directly in front of the worker");
+  }
   if (!wrapper.presume_after && !wrapper.lease) {
     return warning("container_unprotected", "protected, but a lost container is not recovered",
                    "use --presume-dead 60s");
@@ -92,6 +133,7 @@ Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> al
   text += oncall::duration_text(wrapper.presume_after ? *wrapper.presume_after + presumption_delay
                                                       : wrapper.lease.value_or(0) * 3 / 2);
   if (!has_witness) text += ", counted from its successor's start";
+  text += fmt::format("; {}", basis_of(proof));
   if (wrapper.presume_after) return {Severity::ok, "protected", {}, {}, text};
   text += fmt::format("; it runs under the lease, so it is frozen after {} without the database",
                       oncall::duration_text(wrapper.lease.value_or(0)));

@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/oncall/queue_facts.hpp"
+
 namespace ql3::cli::findings {
 
 namespace {
@@ -20,6 +22,15 @@ Finding stall_of(const std::string& kind, const inspect::Waiting& waiting,
         fmt::format("{}. Jobs were taken in the last {}, but ql3 cannot tell from which queue",
                     waiting_text(group), limit),
         "check that a worker serves this one");
+  }
+  if (group.is_busy) {
+    Finding backlog =
+        warning("backlog",
+                fmt::format("{}. Every worker is busy, and none has taken a job in the last {}",
+                            waiting_text(group), limit),
+                "add workers, or see in ql3 status whether the running jobs are stuck");
+    backlog.state = "waiting";
+    return backlog;
   }
   Finding stall = failure(
       "waiting", fmt::format("{}, and none was taken in the last {}", waiting_text(group), limit),
@@ -93,7 +104,7 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
     found.emplace_back(stall_of(kind, waiting, group).of(kind, group.name)).count = group.jobs;
   }
   if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
-  if (!waiting.is_defined && waiting.limit > 0) {
+  if (!waiting.is_defined && waiting.limit > 0 && !oncall::only_fails_jobs(queue)) {
     found.push_back(
         warning("waiting_unchecked", "waiting jobs are not checked", due_option_fix(queue))
             .of(kind));

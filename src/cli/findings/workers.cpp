@@ -57,6 +57,7 @@ class WorkerExamination {
   }
 
   std::vector<Finding> run() {
+    for (const SupervisedFleet& queue : queues_) report_unrecovered_rows(queue);
     for (const auto& [tag, entry] : wrappers_) {
       const auto [queue, wrapper] = entry;
       const std::optional<Finding> lockout = lockout_of(*wrapper);
@@ -67,7 +68,8 @@ class WorkerExamination {
       }
       std::string name = wrapper->host;
       if (wrappers_of_host_[name] > 1) name += fmt::format(":{}", wrapper->pid);
-      findings_.push_back(examine(*wrapper).of(queue->kind, name));
+      if (!unrecovered_.contains(tag))
+        findings_.push_back(examine(*wrapper, queue->fleet).of(queue->kind, name));
       if (wrapper->forking_fix.empty()) continue;
       findings_.push_back(
           {Severity::warn, "worker_forks", queue->kind, name,
@@ -83,10 +85,36 @@ class WorkerExamination {
         if (is_probed && sight != Sight::unseen) report_named(queue, jobs.worker, sight);
       }
     }
+    if (findings_.empty()) report_deserted();
     return std::move(findings_);
   }
 
  private:
+  // The wrappers that have written such rows must not be called protected.
+  void report_unrecovered_rows(const SupervisedFleet& queue) {
+    const std::optional<Finding> finding = unrecovered_rows_of(queue.fleet);
+    if (!finding) return;
+    findings_.emplace_back(finding->of(queue.kind)).is_advisory = true;
+    unrecovered_.insert(queue.fleet.inserters.begin(), queue.fleet.inserters.end());
+    if (!queue.fleet.hands_jobs_on) return;
+    for (const Taker& taker : queue.fleet.takers) {
+      if (taker.has_incarnation) unrecovered_.insert(tag_in(taker.name));
+    }
+  }
+
+  // A worker that a probe protects may be idle and have no session.
+  void report_deserted() {
+    if (!untagged_.empty()) return;
+    for (const SupervisedFleet& queue : queues_) {
+      if ((queue.fleet.wrappers.empty() && queue.fleet.takers.empty()) || !queue.running.empty())
+        continue;
+      const Finding finding =
+          warning("no_worker", "its last known worker has gone",
+                  "start a worker, unless this queue's workers run only on demand");
+      findings_.emplace_back(finding.of(queue.kind)).is_advisory = true;
+    }
+  }
+
   const Session* session_of(const Taker& taker) const {
     const auto found = by_pid_.find(taker.backend);
     if (found == by_pid_.end()) return nullptr;
@@ -114,6 +142,7 @@ class WorkerExamination {
     for (const Taker& taker : queue.fleet.takers) {
       if (const std::string tag = tag_in(taker.name); !tag.empty()) {
         latest_takers_.try_emplace(tag, &taker);
+        if (!queue.fleet.attach_command.empty()) row_markers_.insert(tag);
         continue;
       }
       const auto key = std::tuple(taker.role, taker.address, taker.name, taker.worker);
@@ -163,11 +192,11 @@ class WorkerExamination {
     const std::string fix = taker.name.starts_with("pgboss")
                                 ? "pass --tag-url DATABASE_URL to ql3 run"
                                 : wrapper::tag_remedy(taker.name, "");
-    if (!is_seen) return failure("tag_overridden", text, fix);
+    if (!is_seen) return failure("tag_overridden", text, unless_recorder(fix, worker.queue->fleet));
     return warning("tag_overridden", "protected only while its host is up, because " + text, fix);
   }
 
-  Finding examine(const Wrapper& wrapper) {
+  Finding examine(const Wrapper& wrapper, const Fleet& fleet) {
     if (const auto took = latest_takers_.find(wrapper.tag); took != latest_takers_.end()) {
       const Taker& taker = *took->second;
       if (taker.role.empty()) {
@@ -177,13 +206,14 @@ class WorkerExamination {
             same_login_fix);
       }
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
-      if (taker.has_incarnation) return protection_of(wrapper, all_wrappers_);
+      const Proof proof = row_markers_.contains(wrapper.tag) ? Proof::marked_row : Proof::job;
+      if (taker.has_incarnation) return protection_of(wrapper, all_wrappers_, proof);
       return failure("pooler_hides_tag",
                      "its tag comes through a pooler, which may leave it to another client",
                      pooler_fix);
     }
     if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
-      if (wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
+      if (wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_, Proof::tag_only);
       return warning("tag_unseen", "no job has named it yet",
                      "put QL3_WORKER in the worker's name");
     }
@@ -207,8 +237,10 @@ class WorkerExamination {
       return warning("pooler_hides_tag",
                      "is unprotected if it connects through its wrapper's pooler", pooler_fix);
     }
-    if (own != nullptr || wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_);
-    return warning("tag_unseen", "no connection has had its tag yet", wrapper::tag_remedy("", ""));
+    if (own != nullptr || wrapper.has_seen_tag)
+      return protection_of(wrapper, all_wrappers_, Proof::tag_only);
+    return warning("tag_unseen", "no connection has had its tag yet",
+                   unless_recorder(wrapper::tag_remedy("", ""), fleet));
   }
 
   void report_silent(const SupervisedFleet& queue, const Wrapper& wrapper) {
@@ -259,7 +291,7 @@ class WorkerExamination {
                            fmt::format("took jobs {} without ql3 run (role \"{}\"{}){}",
                                        whole_seconds_ago(taker.age), taker.role, name,
                                        label.host.empty() ? "" : ", and ql3 cannot see it"),
-                           wrap_fix});
+                           unless_recorder(wrap_fix, worker.queue->fleet)});
     }
   }
 
@@ -316,6 +348,8 @@ class WorkerExamination {
   std::vector<const Wrapper*> all_wrappers_;
   std::vector<UntaggedWorker> untagged_;
   std::set<std::string> reported_;
+  std::set<std::string> row_markers_;  // tags
+  std::set<std::string> unrecovered_;  // tags
   std::vector<Finding> findings_;
 };
 

@@ -17,8 +17,21 @@ struct SupervisedFleet {
   std::vector<oncall::JobGroup> running;
 };
 
+// What shows that ql3 would recognize a wrapper's jobs.
+enum class Proof : std::uint8_t {
+  tag_only,
+  job,
+  marked_row,  // of an application's own table, which may write it for another process
+};
+
+// Why ql3 would not recover the running rows that wrapped processes have written, if it would not.
+std::optional<Finding> unrecovered_rows_of(const Fleet& fleet);
+
+// Adds what to do instead if the process only records the jobs of others, where that is possible.
+std::string unless_recorder(const std::string& fix, const Fleet& fleet);
+
 // What happens to the jobs if the wrapper's container is lost. `all` are those of its database.
-Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all);
+Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all, Proof proof);
 
 // A warning if a live worker may be presumed dead because its wrapper cannot connect.
 std::optional<Finding> lockout_of(const Wrapper& wrapper);

@@ -73,7 +73,7 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 }
 
 // A repeated check calls the preset's own function, whose plans the session keeps.
-std::string QueueReader::damage(const presets::Queue& queue) {
+presets::Damage QueueReader::damage(const presets::Queue& queue) {
   if (queue.installed_revision != queue.preset.revision) return {};
   const std::string& kind = queue.settings.kind;
   // After a detach, another role could create a schema of the same name.
@@ -86,9 +86,9 @@ std::string QueueReader::damage(const presets::Queue& queue) {
       intact_kinds_.erase(kind);
     }
   }
-  std::string fault = presets::find_damage(connection_, queue);
+  presets::Damage fault = presets::assess_damage(connection_, queue);
   // In the queue's schema, another role could create a function of that name.
-  if (fault.empty() && queue.settings.own_schema) intact_kinds_.insert(kind);
+  if (fault.text.empty() && queue.settings.own_schema) intact_kinds_.insert(kind);
   return fault;
 }
 

@@ -10,6 +10,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "cli/control/script.hpp"
+#include "cli/presets/damage.hpp"
 #include "cli/presets/queue.hpp"
 
 namespace ql3::cli::inspect {
@@ -27,8 +28,8 @@ class QueueReader {
   // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
   bool has_table(const presets::Queue& queue, const std::string& suffix);
 
-  // See presets::find_damage().
-  std::string damage(const presets::Queue& queue);
+  // See presets::assess_damage().
+  presets::Damage damage(const presets::Queue& queue);
 
   // A section of the preset's file in queues/inspect; empty if there is none.
   static std::string section(const presets::Queue& queue, const std::string& name);

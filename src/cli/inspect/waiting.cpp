@@ -108,6 +108,15 @@ WaitingGroup read_stranded(QueueReader& reader, const presets::Queue& queue,
           number_of(row, "wait").value_or(0)};
 }
 
+void mark_busy_queues(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
+  constexpr int first_revision_with_busy_queues = 6;
+  if (queue.installed_revision < first_revision_with_busy_queues) return;
+  for (const nlohmann::json& row :
+       reader.rows(queue, "SELECT @home@.@prefix@_busy_queues() AS name")) {
+    for (WaitingGroup& group : waiting.stalled) group.is_busy |= group.name == text_of(row, "name");
+  }
+}
+
 }  // namespace
 
 Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
@@ -136,6 +145,7 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   const DueTimes times = count_due_jobs(reader, queue, query, values, waiting);
   if (waiting.stalled.empty()) return waiting;
 
+  mark_busy_queues(reader, queue, waiting);
   LatestTake latest;
   if (has_notes && has_names) latest = read_latest_take(reader, queue, taken, values);
   if (!has_notes || latest.is_recent)

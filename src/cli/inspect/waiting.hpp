@@ -21,6 +21,7 @@ struct WaitingGroup {
   std::string name;  // of a queue within the kind, or of the oldest job; may be empty
   std::int64_t jobs = 0;
   std::int64_t oldest_wait = 0;  // in seconds
+  bool is_busy = false;          // each of its workers is running a job
 };
 
 struct Waiting {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/compat/messages.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -101,6 +102,14 @@ std::optional<Job> read_job(Connection& connection, const std::string& kind,
   std::vector<Job> jobs = read_jobs(connection, {.kind = kind, .id = id});
   if (jobs.empty()) return std::nullopt;
   return std::move(jobs.front());
+}
+
+std::string cause_of(const Job& job) {
+  if (job.state != "unknown" || !compat::reason_means_no_worker(job.reason)) return job.reason;
+  if (!job.advice.empty()) return "the job has no recorded worker process that ql3 could check";
+  return job.predates_record ? "the job has no recorded worker process, because ql3 did not see it "
+                               "start (docs/1-start/stuck-jobs.md)"
+                             : job.reason;
 }
 
 std::string summary_of(const Job& job) {

@@ -47,6 +47,7 @@ struct Job {
   std::string own_worker = {};
   Seconds heartbeat_age = {};
   bool has_live_holder = false;
+  bool predates_record = false;
 
   bool was_alive() const { return has_live_holder || (needs_force && check_age); }
 };
@@ -81,5 +82,8 @@ std::optional<Suggestion> stop_suggestion(const Job& job);
 std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force);
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);
+
+// The probe's reason, unless that would blame a lost tag and the source knows better.
+std::string cause_of(const Job& job);
 
 }  // namespace ql3::cli::oncall

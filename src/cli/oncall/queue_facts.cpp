@@ -107,6 +107,7 @@ void QueueFacts::add_to(std::span<Job> jobs) {
     job.heartbeat_age = number_of(own, "heartbeat_age");
     // The source's start time is too late for a job that ran before ql3 could record it.
     if (own.at("is_earlier") != true) continue;
+    job.predates_record = true;
     job.may_be_older = own.at("age").is_null();
     job.age = std::max(job.age, number_of(own, "age"));
   }
@@ -152,6 +153,21 @@ std::vector<std::string> QueueFacts::fenced_workers(const std::string& kind,
     }
   });
   return workers;
+}
+
+bool only_fails_jobs(const presets::Queue& queue) {
+  return queue.settings.table && queue.settings.table->options.requeue.empty();
+}
+
+bool only_fails_jobs(const std::string& kind) {
+  QueueFacts* const facts = queue_facts();
+  return facts != nullptr && facts->only_fails(kind);
+}
+
+bool QueueFacts::only_fails(const std::string& kind) {
+  bool is_log = false;
+  with_queue(kind, [&](const presets::Queue& queue) { is_log = only_fails_jobs(queue); });
+  return is_log;
 }
 
 void QueueFacts::check_session() {

@@ -13,6 +13,11 @@
 
 namespace ql3::cli::oncall {
 
+// A table with only --fail is a log of runs: no job waits in it, and failing one is its recovery.
+bool only_fails_jobs(const presets::Queue& queue);
+// The same for a kind of the command's database. False if that cannot be read.
+bool only_fails_jobs(const std::string& kind);
+
 // Thread rule: any thread.
 class QueueFacts {
  public:
@@ -36,6 +41,8 @@ class QueueFacts {
 
   // The workers that may still run an earlier attempt of the job, and cannot change it.
   std::vector<std::string> fenced_workers(const std::string& kind, const std::string& id);
+
+  bool only_fails(const std::string& kind);
 
   // Frees the connection until the next call.
   void disconnect();

@@ -8,34 +8,36 @@
 
 namespace ql3::cli::presets {
 
-std::string find_damage(Connection& connection, const Queue& queue) {
+Damage assess_damage(Connection& connection, const Queue& queue) {
   if (queue.installed_revision != queue.preset.revision) return {};
   try {
     connection.run(damage_script(queue), std::chrono::seconds(30));
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::not_possible) throw;
     const std::string& message = error.server().message;
-    return message.substr(0, message.rfind("; repair it with: "));
+    return {message.substr(0, message.rfind("; repair it with: "))};
   }
   return find_drift(connection, queue);
 }
 
-std::string find_drift(Connection& connection, const Queue& queue) {
+Damage find_drift(Connection& connection, const Queue& queue) {
   // The script assumes the present schema, whereas the installed functions name the former one.
   if (queue.attached_schema != queue.schema) {
-    return fmt::format("the queue has moved from schema \"{}\"", queue.attached_schema);
+    return {fmt::format("the queue has moved from schema \"{}\"", queue.attached_schema)};
   }
   if (queue.preset.declared) {
     if (queue.attached_table == queue.preset.table) return {};
-    return fmt::format("table \"{}\" has been renamed", queue.attached_table);
+    return {fmt::format("table \"{}\" has been renamed", queue.attached_table)};
   }
   if (!index_statements(connection, queue).empty()) {
-    return fmt::format("index {} is missing or invalid, so recovery is slow",
-                       queue.preset.index_name);
+    return {
+        fmt::format("index {} is missing or invalid, so recovery is slow", queue.preset.index_name),
+        true};
   }
   if (!queue.has_aliases) {
-    return fmt::format("the alias {} or {} is missing; recovery continues", queue.preset.view,
-                       queue.preset.transition);
+    return {fmt::format("the alias {} or {} is missing; recovery continues", queue.preset.view,
+                        queue.preset.transition),
+            true};
   }
   return {};
 }

@@ -9,10 +9,18 @@
 
 namespace ql3::cli::presets {
 
-// The first fault that attaching again would repair, or "". Other revisions are not examined.
-std::string find_damage(Connection& connection, const Queue& queue);
+struct Damage {
+  std::string text;          // empty if there is none
+  bool is_harmless = false;  // recovery continues
+};
+
+// The first fault that attaching again would repair. Other revisions are not examined.
+Damage assess_damage(Connection& connection, const Queue& queue);
+inline std::string find_damage(Connection& connection, const Queue& queue) {
+  return assess_damage(connection, queue).text;
+}
 
 // The part of that which the preset's own check does not cover.
-std::string find_drift(Connection& connection, const Queue& queue);
+Damage find_drift(Connection& connection, const Queue& queue);
 
 }  // namespace ql3::cli::presets

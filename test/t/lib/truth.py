@@ -11,7 +11,8 @@ from incident import Visitor, scrape_text
 from wrapped import until
 
 # The checks that a mistake in a worker's setup may fail, and those that a running job may.
-WORKER_CHECKS = {"no_wrapper", "tag_overridden", "other_role", "other_database", "pooler_hides_tag", "wrapper_elsewhere", "wrapper_ended"}
+WORKER_CHECKS = {"no_wrapper", "tag_overridden", "other_role", "other_database", "pooler_hides_tag", "wrapper_elsewhere", "wrapper_ended",
+                 "jobs_handed_on"}
 JOB_CHECKS = {"unprotected_jobs", "recovery_overdue", "runs_twice"}
 # Promises are "about" a time, and tests share their machine.
 PROMISE_MARGIN = 30
@@ -92,6 +93,8 @@ def verdicts_fault(world):
         excused |= JOB_CHECKS
     if any(len(job.starts) > 2 or job.deaths > 2 for job in jobs.values()):
         excused.add("crash_loop")
+    if not any(job.state == "done" and job.starts for job in jobs.values()):
+        excused.add("jobs_handed_on")
     if world.has_hidden_worker:
         excused |= WORKER_CHECKS | JOB_CHECKS
     if failed - excused or (attention and not failed and "recovering" not in warned):

@@ -14,4 +14,4 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
        (SELECT coalesce(json_agg(t), '[]') FROM (
           SELECT role, client_name, host(client_addr) AS address, backend, incarnation,
                  @taker@ AS worker, date_part('epoch', now() - noted_at) AS age
-            FROM (@takers@) AS t WHERE id <> 'attach' ORDER BY noted_at DESC LIMIT 5000) AS t) AS takers
+            FROM (@takers@) AS t WHERE id !~ '^(attach|inserter)' ORDER BY noted_at DESC LIMIT 5000) AS t) AS takers

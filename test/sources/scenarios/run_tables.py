@@ -1,0 +1,139 @@
+"""Setups in which a tagged session does not make a worker protected: a restarter, a log of runs and an API server."""
+
+import re
+import shlex
+import signal
+import sys
+from pathlib import Path
+
+from suite import needs_trigger, only, scenario, send, until
+from suite.sessions import SessionWorker
+from suite.site import Worker
+from tap import ROOT
+from wrapped import PROGRAM
+
+from scenarios.doctor import supervise
+from scenarios.findings import checks
+
+own_table = only("tasks", because="only a table of the application's own can have this shape")
+RUN = (PROGRAM, "run", "--no-freeze", "--lease", "6s")
+RESTARTER = "import os, subprocess, sys\nfor name in 'first', 'second': subprocess.run(sys.argv[1:], env=os.environ | {'WORKER': name})"
+# Executes the job $1, after the statement $2 if there is one.
+EXECUTOR = """
+import os, sys, time, psycopg2
+if sys.argv[2:]:
+    db = psycopg2.connect(os.environ["DATABASE_URL"])
+    db.autocommit = True
+    db.cursor().execute(sys.argv[2])
+while True:
+    with open(sys.argv[1], "a") as log:
+        log.write(os.environ["WORKER"] + "\\n")
+    time.sleep(0.1)
+"""
+
+
+def wrap(site, name, *command):
+    worker = site.outcome.workers[name] = site.start(*RUN, "--", *command, kind=Worker, WORKER=name)
+    return worker
+
+
+def launch(site, *launcher):
+    site.supervise()
+    site.add("job", "other")
+    worker = wrap(site, "first", *launcher, *site.source.worker(2))
+    site.await_start("first", "job", "other")
+    for _ in range(3):  # the wrapper scans its processes in between
+        before = until(lambda: site.incarnation(worker, "renewed_at"), "the registration")
+        until(lambda before=before: site.incarnation(worker, "renewed_at") > before, "a renewal")
+    return worker
+
+
+def attach_as_in_the_guide(site, option):
+    """Applies the guide's command that has this option, with its --then."""
+    page = Path(ROOT, "docs/2-deploy/own-table.md").read_text(encoding="utf-8")
+    words = " ".join(re.search(pattern, page, re.M)[1] for pattern in (rf"^    ql3 watch --table runs (.*{option}.*)", r"^    (--then .*)"))
+    site.db.rows("CREATE TABLE run_states (run_id int, status text)")
+    site.attach("--requeue", "", "--fail-when", "", *shlex.split(words), *(("--install-only",) if site.mode == "watch" else ()))
+
+
+@scenario(only("tasks", "tasks_no_trigger", "oban", "river", "river_no_trigger", "solid_queue", because="the other presets share River's rule"))
+def worker_is_replaced(site):
+    worker = site.outcome.workers["second"] = launch(site, sys.executable, "-c", RESTARTER)
+    site.ok("restarter" not in checks(site, "warn"), "a launcher alone causes no warning")
+    send(worker.tree()[3:], signal.SIGKILL)
+    site.add("new")
+    until(lambda: site.incarnation(worker, "replaced_at"), "the wrapper's report")
+    site.ok("restarter" in checks(site, "warn") and "protected" not in checks(site, "ok"), "doctor warns after a replacement")
+    if site.kind == "solid_queue":  # its jobs name their process
+        until(lambda: "second" in site.starts("job") + site.starts("other"), "the recovery")
+        return
+    site.await_start("second", "new")
+    site.same([site.listed(job, "incarnation_state")[0] for job in ("job", "other", "new")], ["child_missing", "child_missing", "running"],
+              "only the earlier jobs are in doubt")
+    until(lambda: site.json("status")["jobs"][0]["unknown"] == 2, "their state", pause=1)
+
+
+@scenario(own_table)
+def restarter_is_known(site):
+    launch(site, "sh", "-c", 'while true; do "$@"; sleep 1; done', "sh")
+    site.has(until(lambda: checks(site, "warn").get("restarter"), "the warning", pause=1)["fix"], "inside", "doctor warns before any death")
+
+
+@scenario(own_table)
+def log_of_runs(site):
+    def begin(job):
+        worker = wrap(site, job, sys.executable, "-c", EXECUTOR, job, f"INSERT INTO tasks (name, status) VALUES ('{job}', 'running')")
+        site.await_start(job, job)
+        site.ids[job] = str(site.sql(site.source.find, name=job)[0][0])
+        return worker
+
+    site.supervise()
+    session = SessionWorker(site)
+    session.db.rows("INSERT INTO tasks (name, status) VALUES ('early', 'running'); UPDATE tasks SET status = 'done'")
+    site.db.rows(f"SELECT {site.own('prune')}()")
+    site.has(checks(site, "fail")["inserted_running"]["fix"], "--inserter-runs", "between two runs, doctor fails and names the option")
+    session.die()
+    attach_as_in_the_guide(site, "--inserter-runs")
+    killed, hung, _ = (begin(job) for job in ("killed", "hung", "other"))
+    killed.kill()
+    site.await_state("killed", "failed")
+    site.same(site.db.rows("TABLE run_states"), [(int(site.ids["killed"]), "failed")], "a killed run is closed in both tables")
+    site.ql3("requeue", site.kind, site.ids["hung"], "--force", "--reason", "it hangs", "--yes")
+    hung.wait(120)
+    site.same([site.state("hung"), site.state("other")], ["failed", "running"], "an operator closes one run, with exit status 0")
+    site.ok("waiting_unchecked" not in checks(site, "warn"), "nothing warns about waiting jobs")
+
+
+@scenario(own_table)
+def api_server_writes_the_rows(site):
+    site.db.rows("ALTER TABLE tasks ADD worker text, ADD started_at timestamptz")
+    site.supervise()
+    site.add("early", "killed", "other")
+    api = SessionWorker(site, wrapped=False)
+    api.take("early")
+    api.finish("early")
+    site.has(checks(site, "fail")["no_wrapper"]["fix"], "--worker", "the advice covers a process that only records jobs")
+    site.db.rows("DELETE FROM tasks WHERE name = 'early'")
+    attach_as_in_the_guide(site, "--worker")
+    for job in "killed", "other":
+        worker = wrap(site, job, sys.executable, "-c", EXECUTOR, job)
+        site.await_renewal(worker)
+        api.db.rows("UPDATE tasks SET status = 'running', worker = %s, started_at = now() WHERE name = %s",
+                    site.incarnation(worker, "left(id, 20)"), job)
+    api.db.connection.close()
+    site.outcome.workers["killed"].kill()
+    site.await_state("killed", "failed")
+    site.same(site.state("other"), "running", "a dead worker's run is closed, and the server's end closes none")
+
+
+@scenario(needs_trigger, ci=["graphile_worker", "river", "tasks"])
+def busy_worker_and_none(site):
+    supervise(site)
+    worker = site.hold("worker", "long")
+    site.add("next")
+    if site.kind != "pgqueuer":  # its jobs do not count as waiting while their entrypoint has a running one
+        until(lambda: "backlog" in checks(site, "warn", "--max-wait", "1s"), "the warning", pause=2)
+    site.ok("waiting" not in checks(site, "fail", "--max-wait", "1s"), "a busy worker's queue is only a backlog")
+    site.finish("long", "next")
+    worker.kill()
+    site.ok(until(lambda: "no_worker" in checks(site, "warn"), "the warning", pause=1), "doctor warns when the last worker has gone")

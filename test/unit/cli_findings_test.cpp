@@ -1,0 +1,125 @@
+// The findings about workers and waiting jobs, from plain facts.
+#include <gtest/gtest.h>
+
+#include "cli/findings/late_workers.hpp"
+#include "cli/findings/output.hpp"
+#include "cli/findings/waiting.hpp"
+#include "cli/run/restarts.hpp"
+
+namespace ql3::cli::findings {
+namespace {
+
+using CheckNames = std::vector<std::string>;
+
+CheckNames check_names(const std::vector<Finding>& findings) {
+  CheckNames names;
+  names.reserve(findings.size());
+  for (const Finding& each : findings) names.push_back(name_of(each.severity) + (" " + each.check));
+  return names;
+}
+
+// One live wrapper, whose worker has a session and has taken a job.
+class WorkerFindings : public testing::Test {
+ protected:
+  static constexpr const char* tag = "ql3:0123456789abcdef";
+
+  WorkerFindings() {
+    Wrapper& own = queue.fleet.wrappers.emplace_back();
+    own.tag = tag;
+    own.role = "app";
+    own.is_live = true;
+    own.presume_after = 60;
+    queue.fleet.takers = {{"app", tag, "", 7, true, "", 0}};
+  }
+
+  Wrapper& only_wrapper() { return queue.fleet.wrappers.front(); }
+  std::vector<Finding> workers() const { return examine_workers({&queue, 1}, sessions); }
+  CheckNames late(LostJob::Fence fence, std::int64_t overdue_for, bool runs_again) const {
+    const LostJob job{"17", tag, fence, 20 + overdue_for, overdue_for, runs_again};
+    return check_names(examine_late_workers(queue, {&job, 1}, sessions));
+  }
+  void end_worker() {
+    only_wrapper().is_live = false;
+    only_wrapper().ended_age = 1;
+    sessions.clear();
+  }
+
+  SupervisedFleet queue;
+  std::vector<Session> sessions = {{7, "app", tag, "", 100, 100}};
+};
+
+TEST_F(WorkerFindings, ProtectionStatesItsBasis) {
+  EXPECT_EQ(check_names(workers()), CheckNames{"ok protected"});
+  EXPECT_TRUE(workers().at(0).text.ends_with("has taken a job under its tag"));
+  queue.fleet.takers.clear();
+  EXPECT_TRUE(workers().at(0).text.ends_with("only its tag"));
+}
+
+TEST_F(WorkerFindings, RestarterIsNotProtected) {
+  only_wrapper().restarter = "supervisord";
+  EXPECT_EQ(check_names(workers()), CheckNames{"warn restarter"});
+}
+
+TEST_F(WorkerFindings, InserterFailsUntilItIsReplacedByTakers) {
+  queue.fleet.inserters = {tag};
+  EXPECT_EQ(check_names(workers()), CheckNames{"fail inserted_running"});
+  end_worker();
+  EXPECT_EQ(check_names(workers()), CheckNames{"warn no_worker"});
+  queue.fleet.takers.clear();
+  EXPECT_EQ(check_names(workers()), CheckNames{"fail inserted_running"});
+}
+
+TEST_F(WorkerFindings, LauncherIsNotProtected) {
+  queue.fleet.hands_jobs_on = true;
+  EXPECT_EQ(check_names(workers()), CheckNames{"fail jobs_handed_on"});
+}
+
+TEST_F(WorkerFindings, OnlyAnOwnTableGetsTheAdviceForRecorders) {
+  queue.fleet.wrappers.clear();
+  queue.fleet.takers = {{"app", "api", "", 8, false, "", 0}};
+  EXPECT_EQ(workers().at(0).fix.find("--worker"), std::string::npos);
+  queue.fleet.attach_command = "ql3 attach --kind jobs";
+  EXPECT_NE(workers().at(0).fix.find("--worker"), std::string::npos);
+}
+
+TEST_F(WorkerFindings, LateWorkerFailsWhenOverdueOrBesideASecondRun) {
+  using Fence = LostJob::Fence;
+  EXPECT_EQ(late(Fence::with_stop, -5, false), CheckNames{});
+  EXPECT_EQ(late(Fence::with_stop, -5, true), CheckNames{"fail runs_twice"});
+  EXPECT_EQ(late(Fence::with_stop, 5, false), CheckNames{"fail fenced_worker"});
+  EXPECT_EQ(late(Fence::none, 5, false), CheckNames{});
+  EXPECT_EQ(late(Fence::none, 5, true), CheckNames{"fail runs_twice"});
+  EXPECT_EQ(late(Fence::without_stop, 0, false), CheckNames{"fail fenced_worker"});
+}
+
+TEST_F(WorkerFindings, LostHostIsLateOnlyIfItsSessionIsUsed) {
+  only_wrapper().silent_for = 28;
+  EXPECT_EQ(late(LostJob::Fence::with_stop, 5, true), CheckNames{});
+  sessions.front().idle_for = 1;
+  EXPECT_EQ(late(LostJob::Fence::with_stop, 5, true), CheckNames{"fail fenced_worker"});
+}
+
+TEST(WaitingFindings, BusyWorkersAreABacklog) {
+  inspect::Waiting waiting;
+  waiting.is_defined = true;
+  waiting.stalled = {{"mail", 3, 600, true}, {"reports", 1, 600, false}};
+  EXPECT_EQ(check_names(examine_waiting({}, waiting)), (CheckNames{"warn backlog", "fail waiting"}));
+}
+
+TEST(FindingOutput, LongFindingHasTwoLines) {
+  EXPECT_EQ(with_fix("cause", "command"), "cause: command");
+  EXPECT_TRUE(with_fix(std::string(99, 'x'), "command").ends_with("x\n      fix: command"));
+}
+
+TEST(RestarterNames, LaunchersAreNone) {
+  const auto name = [](const std::vector<std::string>& words) { return wrapper::restarter_name(words); };
+  EXPECT_EQ(name({"/usr/bin/python3", "-u", "/usr/bin/supervisord", "-n"}), "supervisord");
+  EXPECT_EQ(name({"bash", "-c", "until ./worker; do sleep 1; done\n"}), "a shell loop");
+  EXPECT_EQ(name({"sh", "-c", "until pg_isready; do sleep 1; done; ./worker"}), "");
+  EXPECT_EQ(name({"tini", "--", "./worker"}), "");
+  EXPECT_EQ(name({"npm start"}), "");
+  EXPECT_EQ(name({"./worker", "forever"}), "");
+}
+
+}  // namespace
+}  // namespace ql3::cli::findings
