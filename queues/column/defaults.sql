@@ -73,7 +73,7 @@ NULL
 -- Only a trigger can refuse a write.
 -- Define: fence_holders
   IF evidence ? 'operator' THEN
-    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, false);
+    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence);
   END IF;
 
 -- Define: sample_takes

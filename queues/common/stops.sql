@@ -81,13 +81,19 @@ END $$;
 -- a statement that all their jobs share, such as pgqueuer's heartbeat or River's batch of completions.
 -- A wrapper that was presumed dead kills its worker without a request.
 CREATE OR REPLACE FUNCTION @home@.@prefix@_dismiss_takers(
-  judged_id text, judged_run text, judged_lost_at timestamptz, is_presumed boolean)
+  judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb)
 RETURNS text[] LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
   workers constant text[] := @home@.@prefix@_late_workers(judged_id, judged_run, judged_lost_at);
 BEGIN
-  IF workers IS NULL OR is_presumed THEN
+  IF workers IS NULL OR evidence ->> 'ended' = 'presumed' THEN
     RETURN workers;
+  END IF;
+  -- The process probe can see a child of Solid Queue's pool die before the wrapper reports that. No late
+  -- run is left then, and the rest of the pool is healthy.
+  IF evidence ?& '{host, pid, seen}' AND EXISTS (
+       SELECT FROM @home@.@prefix@_incarnation_states WHERE incarnation = ALL (workers) AND incarnation_state = 'running') THEN
+    RETURN NULL;
   END IF;
   IF NOT EXISTS (SELECT FROM @home@.@prefix@_stops WHERE incarnation = workers[1]) THEN
     DELETE FROM @home@.@prefix@_stops

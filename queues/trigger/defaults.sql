@@ -135,10 +135,10 @@ true
   unused := set_config('ql3_transition.is_running', 'on', true);
   IF @has_fence@ AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
     PERFORM @home@.@prefix@_fence_attempt(
-      @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, is_presumed), job_key,
+      @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
       coalesce(evidence, '{}'));
   ELSIF evidence ? 'operator' THEN
-    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, false);
+    PERFORM @home@.@prefix@_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence);
   END IF;
 
 -- Define: has_fence_trigger

@@ -310,6 +310,12 @@ def silent_wrapper_returns(site):
     crashes(site, worker)
 
 
+@scenario(needs_trigger, in_one_mode)
+def dead_child_leaves_its_pool_alone(site):
+    install(site)
+    carries_on(site, late_worker(site, evidence='{"host": "web", "pid": 1, "seen": "no process 1"}'))
+
+
 @scenario(only_tables, in_one_mode, ci=["tasks"])
 def editor_is_left_alone(site):
     install(site)
