@@ -145,7 +145,8 @@ inline settle_outcome(t, out, ans) {
      if :: a[t].released -> a[t].released = false; a[t].contradicted = true :: else fi
 #endif
   fi;
-  if :: out == UNKNOWN -> was_unknown = was_unknown | BIT(t) :: else fi;
+  /* A token that never called cannot close an item that it has lost or never had. */
+  if :: out == UNKNOWN && ((called & BIT(t)) || a[t].writer == UNKNOWN) -> was_unknown = was_unknown | BIT(t) :: else fi;
   /* Promise: the outcome a living writer holds is stored, however late and whatever others said, and stays. */
   assert(known_outcome || holds[t] == NONE || (a[t].is && (a[t].writer == holds[t] || HAS_TWIN(t))))
 }
