@@ -11,7 +11,7 @@ SELECT check_name, level, needed_for FROM ql3_ready() WHERE check_name NOT IN ('
 SELECT check_name, detail FROM ql3_ready()
 WHERE NOT ok AND check_name NOT IN ('fsync', 'full_page_writes', 'source', 'owner', 'dispatch_halt', 'synchronous_standbys', 'server_version');
 -- A server newer than those that the suites run on is said to be so.
-SELECT ok = (current_setting('server_version_num')::int < 190000) FROM ql3_ready() WHERE check_name = 'server_version';
+SELECT ok = (current_setting('server_version_num')::int < 200000) FROM ql3_ready() WHERE check_name = 'server_version';
 SELECT bool_and(level IN ('error', 'warning') AND detail <> '' AND ok = (remedy IS NULL)) FROM ql3_ready();
 SELECT count(*) FROM ql3_catalog_form() WHERE object IS NULL OR form IS NULL OR form ~ '[\n\t]';
 

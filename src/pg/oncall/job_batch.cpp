@@ -108,7 +108,8 @@ std::optional<listed_job> read_listed_job(source_reader& reader, std::string_vie
 }
 
 std::optional<listed_job> read_worker_of(source_reader& reader, const facts& listed) {
-  for (listed_job job : read_job_range(reader, job_range::at_position, {listed.lost_at, listed.id})) {
+  survey_position const position{listed.lost_at, listed.id};
+  for (listed_job job : read_job_range(reader, job_range::at_position, position)) {
     job.row.created_at = listed.created_at;
     if (job.row.id == listed.id) return job;
   }
