@@ -16,18 +16,12 @@ namespace {
 // it. So a slow run discards the plan.
 constexpr Clock::Length quick_run = std::chrono::milliseconds(250);
 constexpr std::chrono::minutes plan_life{10};
-// The plan of a survey takes up to 0.7 MB. Behind a pooler, every session of the pool may hold it.
+// The plan of a survey takes up to 0.7 MB.
 constexpr std::size_t kept_plans_max = 160;
-constexpr std::size_t pooled_plans_max = 24;
 
 constexpr const char* prepare_block = R"(DO $$
-DECLARE
-  age constant interval := clock_timestamp() - prepare_time
-                             FROM pg_prepared_statements WHERE name = '{0}';
 BEGIN
-  IF age < '{2} min' THEN
-    RETURN;
-  ELSIF age IS NOT NULL THEN
+  IF EXISTS (SELECT FROM pg_prepared_statements WHERE name = '{0}') THEN
     DEALLOCATE {0};
   END IF;
   EXECUTE 'PREPARE {0} AS ' || {1};
@@ -54,11 +48,12 @@ std::string Recurring::plain_script() const {
 std::string KeptPlans::script(const Recurring& call, int backend) {
   const Clock::Time now = BootClock::now();
   if (std::exchange(backend_, backend) != backend) forget_session();
+  // Supavisor can be configured to close the connection at an EXECUTE.
+  if (backend == 0 || now < suspended_until_) return {};
   const bool has_room = plans_.size() + call.statements_.size() <= kept_plans_max;
   const auto is_known = [&](const std::string& statement) { return plans_.contains(statement); };
   const bool is_usable = std::ranges::all_of(call.statements_, [&](const std::string& statement) {
-    // A pooler's session outlives a command that runs the statement only once.
-    return is_known(statement) ? now >= plans_.at(statement).usable_from : backend != 0 && has_room;
+    return is_known(statement) ? now >= plans_.at(statement).usable_from : has_room;
   });
   if (!is_usable) return {};
   reuses_plan_ = std::ranges::any_of(call.statements_, is_known);
@@ -66,11 +61,9 @@ std::string KeptPlans::script(const Recurring& call, int backend) {
   for (const std::string& statement : call.statements_) {
     const std::string name = fmt::format("ql3_watch_{:x}", std::hash<std::string>()(statement));
     Plan& plan = plans_[statement];
-    // A pooler may choose another session for each transaction.
-    if (backend == 0 || now >= plan.checked_until) {
-      const auto age_max = plan.checked_until == Clock::Time() ? 0 : plan_life.count();
-      text += fmt::format(prepare_block, name, presets::sql_literal(statement), age_max);
-      plan.checked_until = now + plan_life + std::chrono::seconds(1);
+    if (now >= plan.checked_until) {
+      text += fmt::format(prepare_block, name, presets::sql_literal(statement));
+      plan.checked_until = now + plan_life;
     }
     text += fmt::format("EXECUTE {};", name);
   }
@@ -83,11 +76,13 @@ void KeptPlans::note_run(const Recurring& call, Clock::Length length, bool was_r
       plans_[statement] = {BootClock::now() + plan_life, {}};
     } else if (length >= quick_run) {
       plans_.erase(statement);
-    } else if (plans_.size() < (backend_ == 0 ? pooled_plans_max : kept_plans_max)) {
+    } else if (plans_.size() < kept_plans_max) {
       plans_.try_emplace(statement);
     }
   }
 }
+
+void KeptPlans::suspend() { suspended_until_ = BootClock::now() + plan_life; }
 
 void KeptPlans::forget_session() {
   for (auto& [statement, plan] : plans_) plan.checked_until = {};

@@ -33,8 +33,7 @@ class Recurring {
   std::vector<std::string> statements_;
 };
 
-// The prepared statements of one connection. They are named after their text, so that the watchers
-// behind a pooler share them. Thread rule: one thread at a time.
+// The prepared statements of one direct connection. Thread rule: one thread at a time.
 class KeptPlans {
  public:
   // The script that executes the prepared statements, and first prepares those that the session may
@@ -47,6 +46,8 @@ class KeptPlans {
   void note_run(const Recurring& call, Clock::Length length, bool was_rejected = false);
   // Call this after an error, which may have come before a PREPARE.
   void forget_session();
+  // Runs only plain scripts for a while.
+  void suspend();
 
  private:
   struct Plan {
@@ -56,6 +57,7 @@ class KeptPlans {
   };
 
   std::map<std::string, Plan> plans_;  // by statement
+  Clock::Time suspended_until_;
   int backend_ = 0;
   bool reuses_plan_ = false;
 };

@@ -73,6 +73,11 @@ std::optional<Result> Remote::run_prepared(const Scope& scope, const Recurring& 
     return rows;
   } catch (const StoreError& error) {
     plans_.forget_session();
+    // A proxy that passes the server's process ID on looks like a direct connection. It may still
+    // answer an EXECUTE with an error of its own, or by closing the connection.
+    if (error.code() == StoreCode::lost_reply || error.sqlstate() == "XX000" ||
+        error.sqlstate() == "08P01")
+      plans_.suspend();
     // A proxy may reset or replace the session, and a migration may change the type of a result.
     const bool is_unusable = error.sqlstate() == "26000" || error.sqlstate() == "0A000";
     if (!is_unusable && error.code() != StoreCode::cancelled) throw;
