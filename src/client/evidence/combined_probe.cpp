@@ -38,7 +38,7 @@ class CombinedProbe final : public WorkerProbe {
       if (auto wrapper = incarnation_evidence(workers[at])) evidence.push_back(std::move(*wrapper));
       if (kubernetes_) evidence.push_back(std::move(pods.at(at)));
       if (process_) evidence.push_back(std::move(processes.at(at)));
-      const bool is_crash = std::ranges::any_of(evidence, &Evidence::lacked_memory);
+      const bool is_crash = std::ranges::any_of(evidence, &Evidence::lacked_resources);
       answers.push_back(prevailing_answer(evidence));
       if (workers[at].silence.was_shut_down && !is_crash) note_shutdown(answers.back());
     }

@@ -37,8 +37,8 @@ struct Evidence {
   Sign sign = Sign::none;
   // The answer if this evidence prevails.
   ProbeAnswer answer;
-  // Kubernetes has evicted or killed the worker for lack of memory.
-  bool lacked_memory = false;
+  // The kubelet has evicted the worker, or it was killed for lack of memory.
+  bool lacked_resources = false;
 };
 
 // The part of a WorkerProbe that consults one outside system. Its methods have the same contracts.

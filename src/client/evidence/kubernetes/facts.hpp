@@ -58,7 +58,7 @@ struct Pod {
   // The control plane set the phase to Failed without hearing from the node.
   bool orphaned = false;
   bool is_being_deleted = false;
-  bool evicted_for_memory = false;
+  bool is_evicted = false;
   // The longest grace period that its specification or a deletion has given it.
   Duration grace = default_grace;
   UnixTime created{};                // by the API server's clock

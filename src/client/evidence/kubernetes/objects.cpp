@@ -157,15 +157,13 @@ Pod parse_pod(const json& object, const std::string& name_space) {
   pod.orphaned =
       text_at(condition_of(object, "DisruptionTarget"), {"reason"}) == "DeletionByPodGC" ||
       text_at(status, {"reason"}) == "NodeLost";
-  // The kubelet's message begins "The node was low on resource: memory." A pod whose containers
-  // exit with status 0 can end as Succeeded, and then has that message only in its condition.
-  const auto names_memory = [](const json& report, const char* reason) {
-    return text_at(report, {"reason"}) == reason &&
-           text_at(report, {"message"}).find("resource: memory") != std::string::npos;
-  };
-  pod.evicted_for_memory =
-      names_memory(status, "Evicted") ||
-      names_memory(condition_of(object, "DisruptionTarget"), "TerminationByKubelet");
+  // A pod whose containers exit with status 0 can end as Succeeded, and then has only the
+  // condition. The kubelet sets that also when its node shuts down gracefully, which is no
+  // eviction.
+  const std::string reason = text_at(status, {"reason"});
+  const bool is_ended_by_kubelet =
+      text_at(condition_of(object, "DisruptionTarget"), {"reason"}) == "TerminationByKubelet";
+  pod.is_evicted = reason == "Evicted" || (is_ended_by_kubelet && reason != "Terminated");
 
   add_containers(field_at(spec, {"containers"}), field_at(status, {"containerStatuses"}),
                  text_at(spec, {"restartPolicy"}), false, pod);

@@ -88,7 +88,7 @@ class PodCheck {
                               "frozen the worker; expiry needs a running ql3 run of the same role",
                               ruling.answer.reason))};
     }
-    return {ruling.sign, std::move(ruling.answer), ruling.lacked_memory};
+    return {ruling.sign, std::move(ruling.answer), ruling.lacked_resources};
   }
 
   Clock::Time boot_time(UnixTime database_time) const {

@@ -180,12 +180,12 @@ class PodCase {
                              "taint it with node.kubernetes.io/out-of-service",
                              pod.node)};
     }
-    if (finding.is != Is::unrelated && (pod.evicted_for_memory || finding.is_oom_kill)) {
-      ruling_.lacked_memory = true;
+    if (finding.is != Is::unrelated && (pod.is_evicted || finding.is_oom_kill)) {
+      ruling_.lacked_resources = true;
     }
     // A deploy marks the pod as deleted before its SIGTERM. The kubelet reports an eviction only
     // after the containers have ended, which is later than the wrapper's record of the exit.
-    if (finding.is == Is::alive && !pod.is_being_deleted && !ruling_.lacked_memory &&
+    if (finding.is == Is::alive && !pod.is_being_deleted && !ruling_.lacked_resources &&
         worker_.silence.was_shut_down && worker_.incarnation_state == "exited") {
       ruling_.awaits_cause = true;
     }

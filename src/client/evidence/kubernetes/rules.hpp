@@ -50,7 +50,7 @@ struct NamespaceFacts {
 struct PodRuling {
   Sign sign = Sign::none;
   ProbeAnswer answer;
-  bool lacked_memory = false;  // see Evidence
+  bool lacked_resources = false;  // see Evidence
   // The worker has exited after a stop signal, and its pod does not show why yet.
   bool awaits_cause = false;
   // New or changed sightings, which the caller must record.

@@ -15,7 +15,7 @@ constexpr std::chrono::seconds last_renewal_margin{15};
 
 std::optional<Worker> wrapper_as_pod(const Worker& worker) {
   const std::string& state = worker.incarnation_state;
-  // After an exit, only the pod can tell an eviction for memory from a deploy.
+  // After an exit, only the pod can tell an eviction from a deploy.
   const bool is_open = worker.is_wrapper_running() || state == "lapsed" || state == "presumed" ||
                        worker.silence.was_shut_down;
   // A host name is text of the wrapper's choice, and must not pass for a label.
@@ -38,7 +38,8 @@ std::optional<Worker> wrapper_as_pod(const Worker& worker) {
 }
 
 void add_wrapper_pod(const Worker& worker, Evidence of_wrapper, Evidence& own) {
-  own.lacked_memory = of_wrapper.lacked_memory = own.lacked_memory || of_wrapper.lacked_memory;
+  own.lacked_resources = of_wrapper.lacked_resources =
+      own.lacked_resources || of_wrapper.lacked_resources;
   // While the wrapper renews, no pod's end can be its own, and the search has only served to record
   // a sighting. A recorded end needs no further evidence.
   if (worker.incarnation_state != "lapsed" && worker.incarnation_state != "presumed") return;
