@@ -20,7 +20,7 @@ constexpr const char* fleet_query =
 
 constexpr const char* no_incarnations =
     "SELECT now() AS started_at, now() AS renewed_at, now() AS ended_at, interval '0' AS lease,"
-    " '' AS host, 0 AS pid WHERE false";
+    " '' AS id, '' AS host, 0 AS pid WHERE false";
 constexpr const char* no_takers =
     "SELECT '' AS id, '' AS role, '' AS client_name, NULL::inet AS client_addr, 0 AS backend,"
     " '' AS incarnation, '' AS worker, now() AS noted_at WHERE false";

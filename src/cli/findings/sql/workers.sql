@@ -1,5 +1,13 @@
 -- One row of JSON arrays: the wrappers, and the sessions that have taken jobs.
 -- Earlier revisions lack some columns, so whole rows are returned.
+--
+-- Short-lived workers leave thousands of rows. Of those that have ended and have no session left, a
+-- finding needs only the latest.
+WITH ended AS (
+  SELECT left(id, 20) AS tag FROM (@incarnations@) AS i
+   WHERE ended_at < now() - interval '1 min' ORDER BY ended_at DESC OFFSET 100
+), left_out AS MATERIALIZED (
+  TABLE ended EXCEPT SELECT left(application_name, 20) FROM pg_stat_activity)
 SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
           SELECT to_jsonb(i) AS whole, date_part('epoch', now() - ended_at) AS ended_age,
                  date_part('epoch', now() - renewed_at) AS silent_for,
@@ -10,8 +18,12 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
                  date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after
             FROM (@incarnations@) AS i
-           WHERE renewed_at > now() - interval '1 day' ORDER BY host, pid) AS w) AS wrappers,
+           WHERE renewed_at > now() - interval '1 day'
+             AND (ended_at IS NULL OR left(id, 20) NOT IN (TABLE left_out))
+           ORDER BY host, pid) AS w) AS wrappers,
        (SELECT coalesce(json_agg(t), '[]') FROM (
           SELECT role, client_name, host(client_addr) AS address, backend, incarnation,
                  @taker@ AS worker, date_part('epoch', now() - noted_at) AS age
-            FROM (@takers@) AS t WHERE id !~ '^(attach|inserter)' ORDER BY noted_at DESC LIMIT 5000) AS t) AS takers
+            FROM (@takers@) AS t
+           WHERE id !~ '^(attach|inserter)' AND (left(client_name, 20) IN (TABLE left_out)) IS NOT TRUE
+           ORDER BY noted_at DESC LIMIT 5000) AS t) AS takers
