@@ -80,7 +80,9 @@ BEGIN
     END IF;
   END LOOP;
 
-  -- A sequence has the readers of its table, and no writer but the owner.
+  -- A sequence has the readers of its table, and no writer but the owner. Before Vault drops a
+  -- temporary login, it revokes only the sequences of "public". So elsewhere the grant goes to
+  -- PUBLIC, which learns no more than a counter or a time.
   FOR sequence IN
     SELECT s.oid::regclass AS name, s.relowner AS owner, s.relacl AS acl, t.relacl AS table_acl
       FROM pg_depend AS d
@@ -91,8 +93,8 @@ BEGIN
     FOR reader IN
       SELECT 'REVOKE ALL ON SEQUENCE %s FROM %s CASCADE' AS command, grantee FROM aclexplode(sequence.acl)
        UNION
-      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', grantee FROM aclexplode(sequence.table_acl)
-       WHERE privilege_type = 'SELECT'
+      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', CASE WHEN @home_name@ = 'public' THEN grantee ELSE 0 END
+        FROM aclexplode(sequence.table_acl) WHERE privilege_type = 'SELECT' AND grantee <> sequence.owner
        ORDER BY command DESC
     LOOP
       CONTINUE WHEN reader.grantee = sequence.owner;
