@@ -64,6 +64,10 @@ class QL3_API StoreError : public std::exception {
   const std::string& word() const noexcept { return word_; }
   const char* what() const noexcept override { return what_.c_str(); }
 
+  // For a program that uses several servers: begins what() and the server's message with this name.
+  void name_origin(std::string_view server);
+  bool names_origin() const noexcept;
+
  private:
   StoreCode code_;
   std::string sqlstate_;

@@ -18,6 +18,7 @@
 #include "cli/supervise/supervise.hpp"
 #include "cli/watch/bridge/bridge.hpp"
 #include "cli/watch/bridge/mirror_schema.hpp"
+#include "cli/watch/control_guard.hpp"
 #include "cli/watch/lockout.hpp"
 #include "cli/watch/server/private_server.hpp"
 #include "cli/watch/setup.hpp"
@@ -83,18 +84,27 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   const std::vector<Source> sources = describe_sources(queue, names);
   if (supervising.probes.empty()) require_probes(sources);
   log_watched(queue, supervising.kinds);
+  GuardedWatcher watcher{queue, names, watcher_name(supervising), {}};
   std::optional<PrivateServer> server;
   if (options.control.empty()) {
     const auto state = state_directory(options.state, queue.dsn);
     log::info("starting a private PostgreSQL server for ql3's own records in {}", state.string());
-    server.emplace(state).open(supervising.kinds);
+    server.emplace(state);
+    try {
+      server->open(supervising.kinds);
+    } catch (const std::exception& error) {
+      watcher.record_fault(failure_reason(error));
+      throw;
+    }
+    watcher.state = state;
     options.control = server->address().dsn();
   }
   const ConnectionOptions control = connection_to({options.control}, "ql3 watch");
+  guard_control(watcher, control.dsn);
   install_mirrors(control, sources, server.has_value());
 
-  const Participant self{watcher_name(supervising),
-                         !supervising.once && !supervising.until_converged, server.has_value()};
+  const Participant self{watcher.name, !supervising.once && !supervising.until_converged,
+                         server.has_value()};
   Findings findings;
   FateNotices notices;
   // A private server may lose its latest claims, as it may lose its disk: the queue's database
@@ -104,7 +114,7 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
   Bridge bridge(notices.collect_from(queue), claims, sources, self.name, findings);
   Synchronizer synchronizer(queue, control, sources, self, findings);
   synchronizer.start([&] {
-    if (server) server->maintain();
+    if (const auto cause = server ? server->maintain() : std::nullopt) watcher.give_up(*cause);
   });
   supervising.dsns = {options.control};
   supervising.queue_dsns = {queue.dsn};

@@ -236,6 +236,9 @@ class Examination {
           "no_watcher", is_watched ? "No watcher is running for " : "No supervisor is running for ",
           "jobs of dead workers are not requeued");
       finding.state = "unsupervised";
+      if (const std::string& fault = supervision_[kind].watcher_fault; !fault.empty()) {
+        finding.text += "; the last watcher reported: " + fault;
+      }
       finding.fix =
           fmt::format("start ql3 {}, and keep it running", is_watched ? "watch" : "supervise");
       if (is_watched && report_.watcher_seen && !supervision_[kind].watched) {

@@ -56,6 +56,10 @@ UNION ALL
 SELECT 'notify', results #>> '{}', NULL, NULL FROM @reports@
  WHERE kind = 'ql3 notify' AND expires_at > now()
 UNION ALL
+SELECT 'fault', results #>> '{}', NULL, NULL FROM @reports@
+ WHERE kind = @kind@ || ' fault'
+   AND seen_at + interval '1 s' >= ALL (SELECT seen_at FROM @reports@ WHERE kind = @kind@)
+UNION ALL
 SELECT 'custom', NULL, NULL, NULL FROM reports WHERE jsonb_typeof(results) = 'object'
 UNION ALL
 SELECT results #>> '{}', NULL, NULL, NULL FROM @reports@
@@ -84,6 +88,7 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
     const std::string fact = row[0];
     if (fact == "seen") supervision.seen = row.age(1);
     if (fact == "notify") supervision.notify_fault = row[1];
+    if (fact == "fault") supervision.watcher_fault = row[1];
     if (fact == "custom") supervision.has_custom_probe = true;
     if (fact == "kubernetes") supervision.has_pod_probe = true;
     if (fact == "host") supervision.hosts.insert(row[1]);

@@ -305,6 +305,9 @@ int Cell::run(const Shutdown& shutdown, const CellEvents& events) {
       report_pass(idle, ++pass, events);
     }
     if (error && error->code() == StoreCode::unknown_kind && follow_attachments(true)) continue;
+    // The errors of a watcher's control database have their origin already.
+    if (error && !options_.queue_dsns.empty() && error->code() != StoreCode::unknown_kind)
+      error->name_origin("the queue's database");
     if (error) warn_of_store_error(prefix_, *error);
     if (code) return *code;
     if (expects_more && !shutdown.drain.stop_requested()) {

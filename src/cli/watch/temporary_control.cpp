@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/exit_code.hpp"
+#include "cli/log.hpp"
 #include "cli/command.hpp"
 #include "cli/watch/bridge/mirror_schema.hpp"
 
@@ -73,7 +75,12 @@ TemporaryControl::TemporaryControl(const ConnectionOptions& queue,
   synchronizer_.emplace(
       queue, control, sources,
       Participant{.name = default_owner(), .has_cache = true, .supervises = false}, findings_);
-  synchronizer_->start([this] { server_.maintain(); });
+  synchronizer_->start([this] {
+    if (const std::optional<std::string> cause = server_.maintain()) {
+      log::error("{}", *cause);
+      _exit(unreachable);
+    }
+  });
 }
 
 }  // namespace ql3::cli::watch

@@ -85,4 +85,12 @@ StoreError::StoreError(std::string_view sqlstate, ServerText text, std::string_v
   what_ = fmt::format("{}: {} (SQLSTATE {})", to_text(code_), entry_of(code_).phrase, sqlstate);
 }
 
+void StoreError::name_origin(std::string_view server) {
+  if (names_origin()) return;
+  what_ = fmt::format("{}: {}", server, what_);
+  if (!server_.message.empty()) server_.message = fmt::format("{}: {}", server, server_.message);
+}
+
+bool StoreError::names_origin() const noexcept { return !what_.starts_with(to_text(code_)); }
+
 }  // namespace ql3

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "client/database/abandoned_statement.hpp"
+#include "client/database/error_observer.hpp"
 #include "client/database/libpq_connect.hpp"
 #include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
@@ -275,7 +276,7 @@ void Connection::open(Clock::Time until, Clock::Length limit) {
 }
 
 Result Connection::query(const char* statement, std::span<const Parameter> parameters,
-                         Clock::Length limit) {
+                         Clock::Length limit) try {
   const Clock::Time until = BootClock::now() + limit;
   open(until, limit);
   if (!link_->converts_in_client) {
@@ -302,13 +303,16 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
   const auto answer = Link::exchange(*this, encoded_statement.c_str(), encoded, until);
   decode_fields(static_cast<PGresult*>(answer.get()), transcoder);
   return Result(answer);
+} catch (StoreError& error) {
+  error_observer()(options_.dsn, error);
+  throw;
 }
 
 void Connection::run(const std::string& script, Clock::Length limit) {
   query_script(script, limit);
 }
 
-Result Connection::query_script(const std::string& script, Clock::Length limit) {
+Result Connection::query_script(const std::string& script, Clock::Length limit) try {
   const Clock::Time until = BootClock::now() + limit;
   // The server does the converting for a script.
   if (link_ && link_->converts_in_client) drop();
@@ -322,6 +326,9 @@ Result Connection::query_script(const std::string& script, Clock::Length limit) 
   refuse_error(answer);
   if (!idle) throw StoreError(StoreCode::lost_reply, "the script's end was not confirmed");
   return Result(answer);
+} catch (StoreError& error) {
+  error_observer()(options_.dsn, error);
+  throw;
 }
 
 int Connection::own_backend(Clock::Length limit) {

@@ -46,4 +46,15 @@ std::string Scope::script() const {
          fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_));
 }
 
+std::string Scope::new_owner_query() const {
+  return fmt::format(R"(
+      SELECT relation, pg_get_userbyid(relowner)
+        FROM unnest({}::text[], {}::name[]) AS known (relation, owner)
+       CROSS JOIN parse_ident(relation) AS name
+        JOIN pg_namespace AS n ON nspname = name[1]::name
+        JOIN pg_class ON (relnamespace, relname) = (n.oid, name[2]::name)
+       WHERE pg_get_userbyid(relowner) <> owner LIMIT 1)",
+                     array_literal(relations_), array_literal(owners_));
+}
+
 }  // namespace ql3::cli::watch

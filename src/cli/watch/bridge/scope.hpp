@@ -24,6 +24,8 @@ class Scope {
 
   // The statements that set the role and check the owners.
   std::string script() const;
+  // Returns a relation that has another owner now, and that owner. It needs no privilege.
+  std::string new_owner_query() const;
 
  private:
   void require(const std::string& relation, const std::string& owner);

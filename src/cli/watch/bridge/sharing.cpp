@@ -7,6 +7,7 @@
 
 #include "cli/control/script.hpp"
 #include "cli/log.hpp"
+#include "cli/presets/quoting.hpp"
 #include "cli/output.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 
@@ -61,6 +62,25 @@ void log_failed_exchange(const std::string& kind, const StoreError& error) {
 Clock::Time next_exchange(Clock::Time last) {
   static const Clock::Time origin = last - sharing_period;
   return last - (last - origin) % sharing_period + sharing_period;
+}
+
+bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
+                   const std::string& cause) {
+  constexpr const char* statements = R"(
+      UPDATE {0}.ql3_watch_reports SET stopped = true WHERE kind = '{1}' AND watcher = {2};
+      INSERT INTO {0}.ql3_watch_reports
+      VALUES ('{1} fault', '', now(), true, NULL, NULL, 0, to_jsonb({3}::text))
+          ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
+  if (!source.is_shared()) return true;
+  try {
+    queue.call(Scope::shared(source),
+               fmt::format(statements, source.schema, source.kind, presets::sql_literal(watcher),
+                           presets::sql_literal(cause)));
+  } catch (const StoreError& error) {
+    log_failed_exchange(source.kind, error);
+    return !error.sqlstate().empty();
+  }
+  return true;
 }
 
 Sharing::Sharing(Participant self, const std::vector<Source>& sources, Findings& findings,

@@ -74,4 +74,9 @@ class Sharing {
   std::map<std::string, Share> shares_;  // by kind
 };
 
+// Marks the watcher as stopped, and tells ql3 doctor why. Returns false if the queue's database did
+// not respond.
+bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
+                   const std::string& cause);
+
 }  // namespace ql3::cli::watch

@@ -5,6 +5,9 @@
 #include <stdexcept>
 #include <utility>
 
+#include <unistd.h>
+
+#include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 #include "cli/watch/bridge/pull.hpp"
@@ -81,7 +84,7 @@ void Synchronizer::start(std::function<void()> maintain) {
       synchronize_if_due(kind);
     } catch (const StoreError& error) {
       if (error.sqlstate().empty() || error.code() == StoreCode::denied) throw;
-      report_failure(kind, failure_reason(error));
+      report_failure(kind, error);
     }
   }
   // The thread blocks all signals, which the command handles.
@@ -150,7 +153,7 @@ void Synchronizer::step() noexcept {
     } catch (const std::exception& error) {
       const auto* const store = dynamic_cast<const StoreError*>(&error);
       kind.is_unreachable = store != nullptr && store->sqlstate().empty();
-      report_failure(kind, failure_reason(error));
+      report_failure(kind, error);
     }
   }
 }
@@ -271,13 +274,36 @@ void Synchronizer::pull(Tracked& kind) {
   kind.resting_pull_due = started + resting_pull_pause;
 }
 
-void Synchronizer::report_failure(Tracked& kind, const std::string& reason) {
+// Only a start checks whether the login may work for the new owner.
+void Synchronizer::exit_if_owner_changed(const Tracked& kind) {
+  try {
+    const Result changed = queue_.call({}, Scope(kind.source).new_owner_query());
+    if (changed.rows() == 0) return;
+    log::error(
+        R"({}: {} now belongs to role "{}"; start ql3 watch again, as a member of that role)",
+        kind.source.kind, changed.text(0, 0), changed.text(0, 1));
+    _exit(not_ready);
+  } catch (const StoreError& error) {
+    log::write(log::Rank::debug, error.what());
+  }
+}
+
+void Synchronizer::report_failure(Tracked& kind, const std::exception& cause) {
+  const std::string reason = failure_reason(cause);
+  const auto* const store = dynamic_cast<const StoreError*>(&cause);
+  const bool is_of_control = store != nullptr && store->names_origin();
   kind.due = std::max(kind.due, BootClock::now() + pull_pause_min);
   if (kind.failure.empty()) kind.failing_since = BootClock::now();
-  sharing_.set_readable(kind.source.kind,
-                        BootClock::now() < kind.failing_since + brief_failure_max);
+  const bool is_brief = BootClock::now() < kind.failing_since + brief_failure_max;
+  sharing_.set_readable(kind.source.kind, is_brief);
   if (std::exchange(kind.failure, reason) != reason) {
-    log::error("{}: cannot read the queue: {}", kind.source.kind, reason);
+    log::error("{}: {}{}", kind.source.kind,
+               is_of_control ? "" : "cannot read the queue: ", reason);
+  }
+  if (self_.publishes && !is_brief && BootClock::now() >= kind.next_diagnosis) {
+    kind.next_diagnosis = BootClock::now() + brief_failure_max;
+    if (is_of_control) publish_fault(queue_, kind.source, self_.name, reason);
+    if (!is_of_control && !kind.is_unreachable) exit_if_owner_changed(kind);
   }
   try {
     control(R"(

@@ -47,6 +47,7 @@ class Synchronizer {
     std::int64_t skipped_pulls = 0;    // since the last count
     std::string failure;
     Clock::Time failing_since;
+    Clock::Time next_diagnosis;
     bool is_unreachable = false;  // that failure was not a server's reply
     std::atomic<bool> has_unmirrored_jobs = false;
     std::atomic<bool> is_detached = false;
@@ -67,7 +68,8 @@ class Synchronizer {
   void pull(Tracked& kind);
   std::string exchange_holds(Tracked& kind);
   Result call_shared(Tracked& kind, const std::string& changes);
-  void report_failure(Tracked& kind, const std::string& reason);
+  void report_failure(Tracked& kind, const std::exception& cause);
+  void exit_if_owner_changed(const Tracked& kind);
 
   const Participant self_;
   Findings& findings_;

@@ -16,7 +16,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/watch/bridge/remote.hpp"
 #include "cli/watch/server/server_programs.hpp"
@@ -132,7 +131,9 @@ void PrivateServer::open(const std::vector<std::string>& kinds) {
   std::ifstream(state_ / "data/PG_VERSION") >> major;
   programs_ = find_server_programs(major);
   std::string failure;
-  if (std::filesystem::exists(state_ / "data")) {
+  const bool has_data = std::filesystem::exists(state_ / "data");
+  if (has_data) std::getline(std::ifstream(state_ / "damaged"), failure);
+  if (has_data && failure.empty()) {
     try {
       start(kinds);
       return;
@@ -145,6 +146,7 @@ void PrivateServer::open(const std::vector<std::string>& kinds) {
   // If this fails too, the old directory is not the cause, and stays where it is.
   create_cluster();
   if (!failure.empty()) set_aside(failure);
+  std::filesystem::remove(state_ / "damaged");
   std::filesystem::rename(state_ / "new", state_ / "data");
   start(kinds);
 }
@@ -230,33 +232,39 @@ void PrivateServer::stop() noexcept {
 
 std::string PrivateServer::last_error() const {
   std::ifstream file(state_ / "server.log");
-  std::string found = "see " + (state_ / "server.log").string();
+  std::string found = "see server.log";
   for (std::string line; std::getline(file, line);) {
     if (line.ends_with("is starting up")) continue;
     for (const char* mark : {"FATAL:", "PANIC:", "error:", "postgres:", "initdb: could"}) {
       if (const std::size_t at = line.find(mark); at != std::string::npos) found = line.substr(at);
     }
   }
-  return found;
+  // On a full disk, the server cannot log why it has failed.
+  std::error_code ignored;
+  const bool is_full = std::filesystem::space(state_, ignored).available < private_log_max;
+  return fmt::format("{} (in {}{})", found, state_.string(), is_full ? ", whose disk is full" : "");
 }
 
-void PrivateServer::maintain() noexcept {
-  if (has_exited()) {
-    log::error("the private server has exited: {}", last_error());
-    _exit(unreachable);
-  }
-  if (BootClock::now() < next_prune_) return;
-  next_prune_ = BootClock::now() + std::chrono::minutes(10);
+void PrivateServer::mark_damaged(const std::filesystem::path& state, const std::string& cause) {
+  std::ofstream(state / "damaged") << cause;
+}
+
+std::optional<std::string> PrivateServer::maintain() noexcept {
+  if (has_exited()) return "the private server has exited: " + last_error();
   try {
     if (lseek(log_.number(), 0, SEEK_END) > private_log_max) {
       std::filesystem::resize_file(state_ / "server.log", 0);
     }
+    if (BootClock::now() < next_prune_) return std::nullopt;
+    // Each pruning adds a permanent audit event.
+    next_prune_ = BootClock::now() + std::chrono::hours(24);
     const Result pruned = Connection(private_superuser(address_))
                               .query("SELECT ql3.ql3_prune('30 days')", {}, private_stop_limit);
     if (pruned.integer(0, 0) > 0) next_prune_ = BootClock::now();
   } catch (const std::exception& error) {
     log::warn("could not prune the private server: {}", failure_reason(error));
   }
+  return std::nullopt;
 }
 
 }  // namespace ql3::cli::watch

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,8 +26,11 @@ class PrivateServer {
 
   const PrivateAddress& address() const { return address_; }
 
-  // Call regularly. Prunes history and the server's log, and exits if the server has died.
-  void maintain() noexcept;
+  // Call regularly. Prunes history and the server's log. Returns the cause if the server has died.
+  std::optional<std::string> maintain() noexcept;
+
+  // Makes the next open() set the data directory aside.
+  static void mark_damaged(const std::filesystem::path& state, const std::string& cause);
 
  private:
   void create_cluster();
