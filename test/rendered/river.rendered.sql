@@ -169,12 +169,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -234,12 +234,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -292,7 +292,7 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = 'public.river_job'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           AND NOT starts_with(object.name, 'ql3_river') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
     ELSIF object.place <> target AND object.name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in}'::name[]) THEN
@@ -310,7 +310,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
+     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           OR n.nspname = (parse_ident('public.river_job'))[1]::name AND c.relname = 'ql3_river');
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -1429,7 +1429,7 @@ BEGIN
       ),
       (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_river'::name, wanted,
                      jobs.owner::regrole)
-         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
+         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
@@ -1609,10 +1609,12 @@ ALTER TABLE ql3_queue_river.ql3_river_incarnations
   -- Why its last test connection failed
   ADD COLUMN IF NOT EXISTS refusal          text CHECK (refusal IN ('login', 'connection')),
   ADD COLUMN IF NOT EXISTS has_own_pool     boolean,      -- its pooler runs on its own host
+  ADD COLUMN IF NOT EXISTS last_session     integer,      -- of its last renewal, unless pooled
   -- What witnesses have noted since its last renewal
   ADD COLUMN IF NOT EXISTS worker_active_at timestamptz,  -- the last request of a tagged session
   ADD COLUMN IF NOT EXISTS heard_clock      interval,     -- the route's clock when it fell silent
   ADD COLUMN IF NOT EXISTS closed_clock     interval,     -- and when its sessions were gone
+  ADD COLUMN IF NOT EXISTS evicted_at       timestamptz,  -- see leftovers.sql
   ADD COLUMN IF NOT EXISTS open_sessions    integer[],    -- those that a requeue terminates
   ADD COLUMN IF NOT EXISTS presumption_used boolean NOT NULL DEFAULT false;
 
@@ -1667,6 +1669,7 @@ DECLARE
   me record;
   moment timestamptz;
   was_away boolean;
+  own_session integer;
 BEGIN
   is_witness := false;
   IF patience < '12 seconds' THEN
@@ -1678,15 +1681,16 @@ BEGIN
   moment := clock_timestamp();
   was_away := me.server_started IS NOT NULL
               AND (reconnected OR me.renewed_at < moment - me.lease / 3);
+  own_session := CASE WHEN NOT me.pooled AND patience IS NOT NULL THEN pg_backend_pid() END;
   -- The server's time may step back, so a renewal erases what witnesses noted instead of outdating it.
   IF FOUND AND (was_away OR coalesce(me.presumed_on, me.heard_at, me.presumed_at) IS NOT NULL
-                OR (me.presume_after, me.backend, me.tag_seen)
-                   IS DISTINCT FROM (patience, own_backend, saw_tag)) THEN
+                OR (me.presume_after, me.backend, me.last_session, me.tag_seen)
+                   IS DISTINCT FROM (patience, own_backend, own_session, saw_tag)) THEN
     UPDATE ql3_queue_river.ql3_river_incarnations
-       SET presume_after = patience, backend = own_backend, tag_seen = saw_tag,
+       SET presume_after = patience, backend = own_backend, last_session = own_session, tag_seen = saw_tag,
            heard_at = NULL, heard_clock = NULL, closed_clock = NULL, worker_active_at = NULL,
            presumed_at = NULL, presumed_by = NULL, presumed_on = NULL,
-           open_sessions = NULL, presumption_used = false,
+           open_sessions = NULL, presumption_used = false, evicted_at = NULL,
            steady_since = CASE WHEN was_away THEN moment ELSE steady_since END,
            away_since = CASE WHEN was_away THEN renewed_at ELSE away_since END,
            returned_at = CASE WHEN was_away THEN moment ELSE returned_at END,
@@ -1782,11 +1786,161 @@ BEGIN
    WHERE role = session_user AND pooled = me.pooled;
 END $$;
 
+-- The server keeps a lost host's sessions until its keepalive fails, which takes two hours. When the
+-- host's replacement takes the free connections, no test connection succeeds, and nothing is presumed.
+--
+-- An open session does not show that its wrapper could report: a NAT gateway may have dropped it. So
+-- a witness frees the connections, and the usual rules decide. A live wrapper can then get in.
+
+-- The wrappers that have been silent for their whole time, as have their workers, while the caller
+-- cannot connect. is_still_full: terminating the wrapper's own session has not helped.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_crowding(tag text, tags text[], activity timestamptz[])
+RETURNS TABLE (late_tag text, late_session integer, late_addr inet, late_started timestamptz,
+               late_renewed timestamptz, silent_since timestamptz, is_still_full boolean)
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  moment constant timestamptz := statement_timestamp();
+  watching_since timestamptz;
+BEGIN
+  SELECT steady_since INTO watching_since FROM ql3_queue_river.ql3_river_incarnations
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND refusal = 'connection';
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  RETURN QUERY
+  SELECT left(i.id, 20) COLLATE "default", i.last_session, i.client_addr, i.started_at, i.renewed_at,
+         moment - i.presume_after, (route.refused_at > i.evicted_at + interval '6 s') IS TRUE
+    FROM ql3_queue_river.ql3_river_incarnations AS i
+    JOIN ql3_queue_river.ql3_river_witness_turns AS route USING (role, pooled)
+    LEFT JOIN unnest(tags, activity) AS t (tag, active_at) ON t.tag = left(i.id, 20)
+   WHERE i.role = session_user AND i.ended_at IS NULL AND i.last_session IS NOT NULL
+     AND i.server_started = pg_postmaster_start_time() AND route.refused_at IS NOT NULL
+     -- An outage, or a step of the clock, is no silence.
+     AND greatest(i.renewed_at, i.worker_active_at, t.active_at, least(route.running_since, watching_since))
+         <= least(moment, route.counted_at) - i.presume_after;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_evicted(late_tag text, late_renewed timestamptz)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  UPDATE ql3_queue_river.ql3_river_incarnations SET evicted_at = coalesce(evicted_at, statement_timestamp())
+   WHERE id = (SELECT id FROM ql3_queue_river.ql3_river_incarnations
+                WHERE id = late_tag || '/' || session_user::text AND role = session_user
+                  AND renewed_at = late_renewed FOR UPDATE SKIP LOCKED);
+  RETURN FOUND;
+END $$;
+
+-- Part of a witness's turn, with the caller's privileges. The wrapper's session goes first, because a
+-- wrapper simply reconnects. A replacement whose pool is still growing takes that connection too, and
+-- then the worker's sessions follow. A transaction or an advisory lock may be guarding a live job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_evict(
+  tag text, tags text[], activity timestamptz[], seems_full boolean)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  callers_role constant text := current_setting('role');
+  late record;
+  leftovers integer[];
+  backend integer;
+BEGIN
+  FOR late IN SELECT * FROM ql3_queue_river.ql3_river_incarnation_crowding(tag, tags, activity) LOOP
+    PERFORM set_config('role', 'none', true);
+    leftovers := ARRAY(
+      SELECT pid FROM pg_stat_activity AS a
+       WHERE usename = session_user AND datname = current_database()
+         AND state = 'idle' AND greatest(backend_start, query_start) <= late.silent_since
+         AND (pid = late.late_session AND backend_start <= late.late_renewed
+              OR late.is_still_full AND seems_full AND application_name = late.late_tag
+                 AND client_addr IS NOT DISTINCT FROM late.late_addr AND backend_start >= late.late_started)
+         AND NOT EXISTS (SELECT FROM pg_locks AS l WHERE l.pid = a.pid AND l.locktype = 'advisory'));
+    PERFORM set_config('role', callers_role, true);
+    CONTINUE WHEN leftovers = '{}';
+    CONTINUE WHEN NOT ql3_queue_river.ql3_river_incarnation_evicted(late.late_tag, late.late_renewed);
+
+    PERFORM set_config('role', 'none', true);
+    FOREACH backend IN ARRAY leftovers LOOP
+      BEGIN
+        IF pg_terminate_backend(backend) THEN
+          RAISE LOG 'ql3 terminated idle session % of silent worker % to free a connection', backend, late.late_tag;
+        END IF;
+      EXCEPTION WHEN insufficient_privilege THEN
+        NULL;  -- the job waits until a connection is free
+      END;
+    END LOOP;
+    PERFORM set_config('role', callers_role, true);
+  END LOOP;
+END $$;
+
 -- The turn of a witness, which applies the rules of presume.sql to the other wrappers of its role.
 
 -- The time for which all sessions must have been gone, given the argument of --presume-dead.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_closed_window(patience interval) RETURNS interval
 LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(patience OPERATOR(pg_catalog./) 10, '7 s') $$;
+
+-- Decides about one late wrapper, from the facts that incarnation_presume has gathered. It reads no
+-- table and no clock, and writes nothing.
+--
+-- heard: the last sign of life, or excuse, since the wrapper's last renewal.
+-- silent_from, closed_from: the route's clock when each rule began to count, or NULL if it does not.
+-- due: when the first of them runs out. rule: the one that applies now, if any.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_judge_silence(
+  late record, witness record, moment timestamptz,
+  OUT heard timestamptz, OUT silent_from interval, OUT closed_from interval,
+  OUT due timestamptz, OUT rule text, OUT needs_entry boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
+  -- estimate serves where no test connection takes that wrapper's route.
+  server_is_full constant boolean := witness.sees_full_server AND (witness.pooled OR NOT witness.makes_tests)
+                                     AND NOT late.has_session AND NOT late.pooled;
+  -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
+  -- failed test starts the time again.
+  route_test_failed constant boolean := late.jammed_at > greatest(late.renewed_at, late.heard_at)
+                                        AND late.jammed_at <= moment;
+  -- So does the turn of a wrapper whose last test has failed, because it gets a turn only if no
+  -- other one reports.
+  own_test_failed constant boolean := witness.refusal = 'connection' AND witness.has_turn
+                                      AND witness.pooled = late.pooled;
+  may_be_locked_out constant boolean := (server_is_full OR route_test_failed OR own_test_failed) IS TRUE;
+  entry_is_proven constant boolean := (witness.has_entered OR NOT witness.makes_tests) AND NOT late.is_refused;
+
+  sessions_are_gone constant boolean := NOT late.has_session AND late.active_at IS NULL;
+  -- A restart or a failover closes every session. If others lost theirs too, as when a shared NAT
+  -- gateway restarts, the close says nothing about this container either.
+  close_is_a_sign constant boolean := late.backend IS NOT NULL AND NOT late.shared_a_break
+                                      AND late.server_started = witness.server_started;
+  -- A single worker's successor has no earlier renewals, and counts if it connected at once.
+  witness_had_no_break constant boolean :=
+    witness.steady_since < greatest(late.renewed_at, witness.started_at + interval '5 s');
+  closed_due timestamptz;
+BEGIN
+  -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
+  heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
+                    CASE WHEN may_be_locked_out THEN moment END);
+  IF heard <= late.renewed_at THEN
+    heard := NULL;
+  END IF;
+  -- A failover can lose the last renewals, so readings count only on the server that took them.
+  IF heard IS NOT DISTINCT FROM late.heard_at AND late.presumed_on = witness.server_started
+     AND (heard > moment) IS NOT TRUE THEN
+    silent_from := late.heard_clock;
+  END IF;
+  silent_from := coalesce(silent_from, late.clock - greatest(
+    '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+
+  IF sessions_are_gone AND close_is_a_sign AND NOT may_be_locked_out THEN
+    closed_from := coalesce(late.closed_clock, CASE WHEN witness_had_no_break THEN late.clock END);
+  END IF;
+
+  closed_due := moment + ql3_queue_river.ql3_river_closed_window(late.presume_after) - (late.clock - closed_from);
+  due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
+  rule := CASE WHEN NOT entry_is_proven THEN NULL
+               WHEN closed_due <= moment THEN 'closed'
+               WHEN due <= moment THEN 'silent' END;
+  -- After a failed test they go on, so that the time counts from the end of the trouble.
+  needs_entry := rule IS NULL AND witness.has_turn
+                 AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at
+                      OR late.evicted_at IS NOT NULL) IS TRUE;
+END $$;
 
 -- Applies the rules to what a witness has seen: the sessions of its role, the last request under
 -- each tag, and whether the limits on connections seem to be reached. A witness of release 1.3.0
@@ -1808,16 +1962,12 @@ DECLARE
   moment constant timestamptz := statement_timestamp();
   me record;
   late record;
-  locked_out boolean;
-  heard timestamptz;
-  silent_from interval;
-  closed_from interval;
-  closed_due timestamptz;
-  rule text;
+  decision record;
 BEGIN
   -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
   -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
-  SELECT i.*, route.taken_at >= i.renewed_at AS has_turn,
+  SELECT i.*, seems_full AS sees_full_server, can_test AS makes_tests,
+         route.taken_at >= i.renewed_at AS has_turn,
          (route.last_entry - route.first_entry >= interval '4 s'
           AND route.clock - route.last_entry <= interval '4 s') IS TRUE AS has_entered
     INTO me
@@ -1835,7 +1985,7 @@ BEGIN
        WHERE role = session_user AND returned_at BETWEEN moment - interval '1 minute' AND moment)
     SELECT i.*, s.pid IS NOT NULL AS has_session, t.active_at, route.running_since, route.jammed_at,
            route.clock + (moment - route.counted_at) AS clock,
-           route.refused_at > moment - interval '10 s' AS is_refused,
+           (route.refused_at > moment - interval '10 s') IS TRUE AS is_refused,
            -- After the restart of a starved server, wrappers come back over minutes. One that went
            -- away together with this one shows that the outage is not over. A wrapper under a CPU
            -- limit is often away for a few seconds, which shows nothing.
@@ -1871,64 +2021,17 @@ BEGIN
       CONTINUE;
     END IF;
 
-    -- Under a connection limit, a live wrapper that has lost its session cannot come back. The
-    -- estimate serves where no test connection takes that wrapper's route.
-    locked_out := seems_full AND (me.pooled OR NOT can_test)
-                  AND NOT late.has_session AND NOT late.pooled;
-    -- A starved server serves its open sessions and accepts few new ones, and those by chance. So a
-    -- failed test starts the time again. So does the turn of a wrapper whose last test has failed,
-    -- because it gets a turn only if no other one reports.
-    locked_out := locked_out
-                  OR (late.jammed_at > greatest(late.renewed_at, late.heard_at)
-                      AND late.jammed_at <= moment
-                      OR me.refusal = 'connection' AND me.has_turn AND me.pooled = late.pooled) IS TRUE;
-    -- After a password rotation, the worker's pool keeps working while its wrapper cannot log in.
-    heard := greatest(late.heard_at, late.active_at, late.other_returned_at,
-                      CASE WHEN locked_out THEN moment END);
-    IF heard <= late.renewed_at THEN
-      heard := NULL;
-    END IF;
-    -- A failover can lose the last renewals, so readings count only on the server that took them.
-    IF (heard, me.server_started) IS NOT DISTINCT FROM (late.heard_at, late.presumed_on)
-       AND (heard > moment) IS NOT TRUE THEN
-      silent_from := late.heard_clock;
-    ELSE
-      silent_from := NULL;
-    END IF;
-    silent_from := coalesce(silent_from, late.clock - greatest(
-      '0', moment - greatest(late.renewed_at, heard, late.running_since)));
+    decision := ql3_queue_river.ql3_river_judge_silence(late, me, moment);
 
-    -- If others lost their sessions too, as when a shared NAT gateway restarts, the close says
-    -- nothing about this container.
-    IF late.shared_a_break THEN
-      late.backend := NULL;
-    END IF;
-    -- A restart or a failover closes every session, and so does a break that the witness shared.
-    -- A single worker's successor has no earlier renewals, and counts if it connected at once.
-    closed_from := NULL;
-    IF late.backend IS NOT NULL AND NOT late.has_session AND late.active_at IS NULL
-       AND NOT locked_out AND late.server_started = me.server_started THEN
-      closed_from := coalesce(late.closed_clock, CASE
-        WHEN me.steady_since < greatest(late.renewed_at, me.started_at + interval '5 s') THEN late.clock END);
-    END IF;
-
-    closed_due := moment + ql3_queue_river.ql3_river_closed_window(late.presume_after) - (late.clock - closed_from);
-    due := least(closed_due, moment + late.presume_after - (late.clock - silent_from));
-    -- After a failed test they go on, so that the time counts from the end of the trouble.
-    needs_entry := me.has_turn
-                   AND (due < moment + interval '9 s' OR late.jammed_at > late.renewed_at) IS TRUE;
-    rule := CASE WHEN can_test AND NOT me.has_entered OR late.is_refused THEN NULL
-                 WHEN closed_due <= moment THEN 'closed'
-                 WHEN due <= moment THEN 'silent' END;
-
-    IF rule IS NOT NULL OR late.presumed_at IS NOT NULL
-       OR (heard, silent_from, closed_from, me.server_started) IS DISTINCT FROM
-          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on)
-       OR late.shared_a_break THEN
+    IF decision.rule IS NOT NULL OR late.presumed_at IS NOT NULL OR late.shared_a_break
+       OR (decision.heard, decision.silent_from, decision.closed_from, me.server_started) IS DISTINCT FROM
+          (late.heard_at, late.heard_clock, late.closed_clock, late.presumed_on) THEN
       UPDATE ql3_queue_river.ql3_river_incarnations
-         SET heard_at = heard, heard_clock = silent_from, closed_clock = closed_from,
-             worker_active_at = greatest(worker_active_at, late.active_at), backend = late.backend,
-             presumed_by = rule, presumed_at = CASE WHEN rule IS NOT NULL THEN moment END,
+         SET heard_at = decision.heard, heard_clock = decision.silent_from,
+             closed_clock = decision.closed_from,
+             worker_active_at = greatest(worker_active_at, late.active_at),
+             backend = CASE WHEN NOT late.shared_a_break THEN late.backend END,
+             presumed_by = decision.rule, presumed_at = CASE WHEN decision.rule IS NOT NULL THEN moment END,
              presumed_on = me.server_started, open_sessions = NULL, presumption_used = false
        WHERE id = (SELECT id FROM ql3_queue_river.ql3_river_incarnations
                     WHERE id = late.id AND ended_at IS NULL
@@ -1937,9 +2040,10 @@ BEGIN
                       FOR UPDATE SKIP LOCKED);
       CONTINUE WHEN NOT FOUND;
     END IF;
-    IF rule IS NOT NULL THEN
-      due := NULL;
-      needs_entry := false;
+    needs_entry := decision.needs_entry;
+    IF decision.rule IS NULL THEN
+      due := decision.due;
+    ELSE
       NOTIFY ql3_incarnation;
     END IF;
     RETURN NEXT;
@@ -1988,6 +2092,7 @@ DECLARE
   fate record;
   backend integer;
   next_due timestamptz;
+  is_any_pending boolean := false;
 BEGIN
   needs_entry := false;
   -- After ALTER ROLE ... SET role, as with rotating logins, the login's own sessions are hidden.
@@ -2026,6 +2131,7 @@ BEGIN
     IF late.due > statement_timestamp() THEN
       next_due := least(next_due, late.due);
     END IF;
+    is_any_pending := is_any_pending OR late.due IS NOT NULL;
     CONTINUE WHEN late.due IS NOT NULL;
 
     -- A lost host's open transaction would keep the job's lock until the server's keepalive fails,
@@ -2062,6 +2168,9 @@ BEGIN
     END LOOP;
     PERFORM set_config('role', callers_role, true);
   END LOOP;
+  IF is_any_pending THEN
+    PERFORM ql3_queue_river.ql3_river_incarnation_evict(tag, tagged.tags, tagged.activity, sessions.seems_full);
+  END IF;
   wait_ms := ceil(date_part('epoch', next_due - clock_timestamp()) * 1000);
 END $$;
 
@@ -3020,12 +3129,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -3130,12 +3239,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -3275,7 +3384,9 @@ BEGIN
     END IF;
   END LOOP;
 
-  -- A sequence has the readers of its table, and no writer but the owner.
+  -- A sequence has the readers of its table, and no writer but the owner. Before Vault drops a
+  -- temporary login, it revokes only the sequences of "public". So elsewhere the grant goes to
+  -- PUBLIC, which learns no more than a counter or a time.
   FOR sequence IN
     SELECT s.oid::regclass AS name, s.relowner AS owner, s.relacl AS acl, t.relacl AS table_acl
       FROM pg_depend AS d
@@ -3286,8 +3397,8 @@ BEGIN
     FOR reader IN
       SELECT 'REVOKE ALL ON SEQUENCE %s FROM %s CASCADE' AS command, grantee FROM aclexplode(sequence.acl)
        UNION
-      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', grantee FROM aclexplode(sequence.table_acl)
-       WHERE privilege_type = 'SELECT'
+      SELECT 'GRANT SELECT ON SEQUENCE %s TO %s', CASE WHEN 'ql3_queue_river'::name = 'public' THEN grantee ELSE 0 END
+        FROM aclexplode(sequence.table_acl) WHERE privilege_type = 'SELECT' AND grantee <> sequence.owner
        ORDER BY command DESC
     LOOP
       CONTINUE WHEN reader.grantee = sequence.owner;
