@@ -36,7 +36,7 @@ BEGIN
       SELECT tgname, tgrelid::regclass, tgenabled FROM pg_trigger
        WHERE object.is_trigger AND tgfoid = object.oid AND tgparentid = 0
          AND tgname IN ('ql3_taken', 'ql3_truncated', 'ql3_inserted', 'ql3_written', 'ql3_deleting',
-                        'ql3_deleted', 'ql3_fence')
+                        'ql3_deleted', 'ql3_fence', 'ql3_bypassed')
     LOOP
       IF trigger.tgrelid = '@table@'::regclass AND trigger.tgname = 'ql3_taken' THEN
         PERFORM set_config('ql3_preset.trigger_state', trigger.tgenabled::text, true);

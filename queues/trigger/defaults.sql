@@ -179,3 +179,5 @@ OLD.id::text
 
 -- Define: takes_job
 @taken@
+
+-- Define: note_missed_write

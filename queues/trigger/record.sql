@@ -105,6 +105,7 @@ BEGIN
   EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
     RAISE LOG 'ql3 cannot record the workers of %: %', '@table@', SQLERRM;
     PERFORM set_config('@cache@_progress', 'failed', true);
+    @note_missed_write@
     RETURN false;
   END;
 END $$;
@@ -152,6 +153,7 @@ BEGIN
     END IF;
     progress := coalesce(pg_catalog.current_setting('@cache@_progress', true), '');
     IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      @note_missed_write@
       RETURN NULL;
     END IF;
 
@@ -189,6 +191,7 @@ BEGIN
       RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
       PERFORM pg_catalog.set_config('@cache@_progress', 'failed', true);
     END IF;
+    @note_missed_write@
     RETURN NULL;
   END;
   IF @reused_key@ IS NOT NULL AND @reparse@ THEN

@@ -6,6 +6,8 @@ BEGIN
   EXECUTE format('DROP FUNCTION IF EXISTS %I.%I(boolean)', @home_name@, '@prefix@_note_ending');
 END $$;
 
+-- Include: table-rewrites
+
 -- Include: table-writes
 
 -- A taker reports the first job that it ends. Until one has, any attempt that is over was therefore
@@ -133,6 +135,9 @@ BEGIN
     WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded, for example while triggers were disabled.'
+    WHEN doubt = 'rewritten' THEN
+      'A migration rewrote the table while this job was running, and ql3 cannot rule out that '
+      'another process took the job over.'
     WHEN doubt = 'handoff' THEN
       'The process that took this job has ended, but it may have handed the job on. Recovery starts '
       'once a worker has both taken and finished a job. If it does hand jobs on, use --worker.'

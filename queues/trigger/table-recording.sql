@@ -38,6 +38,15 @@ pg_catalog.current_setting('@cache@_batch', true)
       RETURN NULL;
     END IF;
 
+-- See table-rewrites.sql. It is no function, because it runs when ql3's functions may be unusable.
+-- Define: note_missed_write
+BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('@home@.@prefix@_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
+
 -- Define: taken
 true
 
@@ -185,6 +194,7 @@ ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORD
       AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
       AND has_function_privilege(
             '@home@.@prefix@_note_writer(text, text[], text, xid, xid, record, record)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('@home@.@prefix@_is_only_rewritten(xid, xid, timestamptz)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('@home@.@prefix@_note_own_ending(text)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('@home@.@prefix@_starts_batch(oid, xid, text)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('@home@.@prefix@_record_batch(oid)'::regprocedure, 'EXECUTE')
@@ -216,6 +226,13 @@ BEGIN
   IF stands_alone AND NOT @inserter_runs@ THEN
     CREATE TRIGGER ql3_inserted AFTER INSERT ON @table@ REFERENCING NEW TABLE AS ql3_new_rows
       FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_inserted();
+  END IF;
+  IF stands_alone THEN
+    CREATE TRIGGER ql3_bypassed AFTER INSERT OR UPDATE ON @table@
+      FOR EACH STATEMENT EXECUTE FUNCTION @home@.@prefix@_bypassed();
+    ALTER TABLE @table@ ENABLE REPLICA TRIGGER ql3_bypassed;
+    -- A repair follows a time in which the triggers did not work.
+    @note_missed_write@
   END IF;
 END $$;
 

@@ -106,7 +106,8 @@ BEGIN
   RETURNING a.row_xmin, a.generation, a.taker, a.holders, a.written_at, a.cause, a.changed,
             a.joined_at, a.edits, a.deaths INTO known;
 
-  IF known.row_xmin <> old_xmin OR known.holders IS NULL THEN
+  IF known.holders IS NULL OR known.row_xmin <> old_xmin
+     AND NOT @home@.@prefix@_is_only_rewritten(old_xmin, known.row_xmin, known.written_at[1]) THEN
     -- The take's own trigger may follow, and then counts on from here; see is_nested_write.
     known.deaths := CASE WHEN known.holders IS NULL OR known.cause = 'unseen' THEN known.deaths ELSE 0 END;
     SELECT new_xmin, new_xmin, '', '{""}', ARRAY[statement_timestamp()], 'unseen', NULL, NULL, NULL
@@ -189,6 +190,7 @@ DECLARE
 BEGIN
   PERFORM set_config('@cache@_batch', '', true);
   IF jobs IS DISTINCT FROM to_regclass('@table@') THEN
+    @note_missed_write@
     RETURN;  -- The table was renamed, and the source reports that.
   ELSIF NOT @home@.@prefix@_lock_records(ql3_ids::text[]) THEN
     RETURN;
@@ -327,5 +329,6 @@ BEGIN
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot record the running jobs inserted into %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME,
             SQLERRM;
+  @note_missed_write@
   RETURN NULL;
 END $$;

@@ -113,7 +113,8 @@ SELECT a.id,
  CROSS JOIN LATERAL (SELECT j.xmin FROM @table@ AS j
                       WHERE @matches:j@ AND CASE WHEN @running:j@ THEN true ELSE false END
                      OFFSET 0) AS j (xmin)
- CROSS JOIN LATERAL (SELECT a.holders IS NOT NULL AND j.xmin = a.row_xmin,
+ CROSS JOIN LATERAL (SELECT a.holders IS NOT NULL AND (j.xmin = a.row_xmin
+                              OR @home@.@prefix@_is_only_rewritten(j.xmin, a.row_xmin, a.written_at[1])),
                             CASE WHEN cardinality(a.holders) = 1 THEN 1
                                  ELSE @home@.@prefix@_deciding_holder(a.holders, a.written_at) END
                     ) AS r (is_current, place)
@@ -128,7 +129,8 @@ SELECT a.id,
                             AND h.written_at <= i.incarnation_ended_at
                             OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
  CROSS JOIN LATERAL (SELECT CASE
-         WHEN NOT r.is_current THEN 'unseen'
+         WHEN NOT r.is_current
+         THEN CASE WHEN a.holders IS NOT NULL AND @home@.@prefix@_is_rewritten(j.xmin) THEN 'rewritten' ELSE 'unseen' END
          WHEN h.holder = '' THEN a.cause
          WHEN s.is_dead IS NOT TRUE THEN @shared_doubt@
          WHEN a.edits IS NOT NULL AND @shared_doubt@ IS NOT NULL THEN @shared_doubt@

@@ -1,0 +1,53 @@
+-- A migration that rewrites the job table, as pgqueuer's upgrade to bigint keys does, gives every row
+-- a new xmin and fires no trigger. That also erases the trace of any write that the triggers missed.
+-- So a record survives a rewrite only if they cannot have missed one.
+
+-- When a write may last have gone unrecorded, in microseconds. Setting a sequence waits for no other
+-- writer, and is not replicated to subscribers.
+CREATE SEQUENCE IF NOT EXISTS @home@.@prefix@_missed_at OWNED BY @home@.@records@.row_xmin;
+
+-- ENABLE TRIGGER ALL, as in Rails' fixtures, makes its trigger fire in ordinary sessions instead.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_bypassed() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF pg_catalog.current_setting('session_replication_role') OPERATOR(pg_catalog.=) 'replica' THEN
+    @note_missed_write@
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- Whether this version of a row was written by a transaction that altered the table.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_rewritten(row_xmin xid) RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN EXISTS (
+    SELECT FROM pg_class AS c JOIN pg_attribute AS a ON a.attrelid = c.oid
+     WHERE c.oid = to_regclass('@table@') AND c.relfilenode <> c.oid AND row_xmin IN (c.xmin, a.xmin));
+END $$;
+
+-- Whether a rewrite is all that has happened to a row since the triggers last saw it.
+CREATE OR REPLACE FUNCTION @home@.@prefix@_is_only_rewritten(row_xmin xid, seen_xmin xid, seen_at timestamptz)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  jobs regclass;
+  triggers_are_untouched boolean;
+  has_unseen_writers boolean;
+  schema_was_changed boolean;
+BEGIN
+  IF NOT @home@.@prefix@_is_rewritten(row_xmin) THEN
+    RETURN false;
+  END IF;
+  jobs := to_regclass('@table@');
+  -- One transaction created them. Disabling one gives it another xmin.
+  triggers_are_untouched := count(DISTINCT xmin::text) = 1 AND bool_or(tgname = 'ql3_bypassed' AND tgenabled = 'R')
+    FROM pg_trigger WHERE tgrelid = jobs AND tgname IN ('ql3_taken', 'ql3_written', 'ql3_inserted', 'ql3_bypassed');
+  -- Neither a subscription nor a write through a parent or a partition fires the statement trigger.
+  has_unseen_writers := EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = jobs)
+                        OR EXISTS (SELECT FROM pg_inherits WHERE jobs IN (inhrelid, inhparent));
+  -- While the schema has another name, the triggers can note nothing.
+  schema_was_changed := age(xmin) BETWEEN 0 AND age(seen_xmin) FROM pg_namespace WHERE nspname = @home_name@;
+  RETURN (triggers_are_untouched AND NOT has_unseen_writers AND NOT schema_was_changed
+          AND pg_sequence_last_value(to_regclass('@home@.@prefix@_missed_at')) < 1e6 * extract(epoch FROM seen_at)) IS TRUE;
+EXCEPTION WHEN OTHERS THEN
+  RETURN false;  -- A worker's write calls this too, and must not fail.
+END $$;
