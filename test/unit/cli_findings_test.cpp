@@ -103,7 +103,8 @@ TEST(WaitingFindings, BusyWorkersAreABacklog) {
   inspect::Waiting waiting;
   waiting.is_defined = true;
   waiting.stalled = {{"mail", 3, 600, true}, {"reports", 1, 600, false}};
-  EXPECT_EQ(check_names(examine_waiting({}, waiting)), (CheckNames{"warn backlog", "fail waiting"}));
+  EXPECT_EQ(check_names(examine_waiting({}, waiting)),
+            (CheckNames{"warn backlog", "fail waiting"}));
 }
 
 TEST(FindingOutput, LongFindingHasTwoLines) {
@@ -112,7 +113,9 @@ TEST(FindingOutput, LongFindingHasTwoLines) {
 }
 
 TEST(RestarterNames, LaunchersAreNone) {
-  const auto name = [](const std::vector<std::string>& words) { return wrapper::restarter_name(words); };
+  const auto name = [](const std::vector<std::string>& words) {
+    return wrapper::restarter_name(words);
+  };
   EXPECT_EQ(name({"/usr/bin/python3", "-u", "/usr/bin/supervisord", "-n"}), "supervisord");
   EXPECT_EQ(name({"bash", "-c", "until ./worker; do sleep 1; done\n"}), "a shell loop");
   EXPECT_EQ(name({"sh", "-c", "until pg_isready; do sleep 1; done; ./worker"}), "");
