@@ -1,5 +1,5 @@
 -- The queue was not found. Assuming the table public.river_job.
--- ql3 preset for River 0.5 and later, revision 5
+-- ql3 preset for River 0.5 and later, revision 6
 --
 -- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
 -- HOST:PID.
@@ -169,12 +169,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -234,12 +234,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -278,7 +278,7 @@ BEGIN
       SELECT tgname, tgrelid::regclass, tgenabled FROM pg_trigger
        WHERE object.is_trigger AND tgfoid = object.oid AND tgparentid = 0
          AND tgname IN ('ql3_taken', 'ql3_truncated', 'ql3_inserted', 'ql3_written', 'ql3_deleting',
-                        'ql3_deleted', 'ql3_fence')
+                        'ql3_deleted', 'ql3_fence', 'ql3_bypassed')
     LOOP
       IF trigger.tgrelid = 'public.river_job'::regclass AND trigger.tgname = 'ql3_taken' THEN
         PERFORM set_config('ql3_preset.trigger_state', trigger.tgenabled::text, true);
@@ -292,7 +292,7 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = 'public.river_job'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           AND NOT starts_with(object.name, 'ql3_river') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
     ELSIF object.place <> target AND object.name <> ALL ('{ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in}'::name[]) THEN
@@ -310,7 +310,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
+     AND (n.nspname = 'ql3_queue_river'::name AND c.relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[])
           OR n.nspname = (parse_ident('public.river_job'))[1]::name AND c.relname = 'ql3_river');
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -747,7 +747,7 @@ BEGIN
   IF stop = 'spared' THEN
     DELETE FROM ql3_queue_river.ql3_river_deaths WHERE job_id = job AND is_new_job;
     -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
-    death := ROW(job, 0, '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
+    death := ROW(job, 0, '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
     RETURN death;
   END IF;
   INSERT INTO ql3_queue_river.ql3_river_deaths
@@ -799,8 +799,8 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_count_shutdown(
 RETURNS ql3_queue_river.ql3_river_deaths
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 DECLARE
-  never_repeats constant boolean := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
-  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ? 'spare_deploys';
+  never_repeats constant boolean := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
+  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ? 'spare_deploys';
   fails constant boolean := never_repeats OR last_attempt IS TRUE AND NOT is_spared;
   death ql3_queue_river.ql3_river_deaths;
 BEGIN
@@ -1014,9 +1014,9 @@ BEGIN
   RETURN NULL::pg_catalog.interval IS NULL AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_attempts);
 END $$;
 
--- The fence against late workers. A worker that may still be alive when ql3 takes a job from it can
--- no longer change that job, unless it takes the job again. One that was presumed dead is about to be
--- killed, and can take no job at all. Such a write raises the error QL002.
+-- The fence against late workers. A worker that may still be alive when ql3 takes a job from it is
+-- stopped, because no library expects the writes to one row to keep failing. Until it has ended, it
+-- can neither change that job nor take one. Such a write raises the error QL002.
 --
 -- Each new fence advances a sequence, the epoch, which every session sees at once. A session that has
 -- found no fence for its worker does not look again until the epoch changes; see check_fence in defaults.sql.
@@ -1030,50 +1030,44 @@ CREATE TABLE IF NOT EXISTS ql3_queue_river.ql3_river_fences (
   epoch       bigint GENERATED BY DEFAULT AS IDENTITY (SEQUENCE NAME ql3_queue_river.ql3_river_fence_epoch),
   PRIMARY KEY (incarnation, job_key)
 ) WITH (vacuum_truncate = off);
+-- Release 1.4.0 stopped no worker. Its fences cover only their job, and "ql3 doctor" asks for a restart.
+ALTER TABLE ql3_queue_river.ql3_river_fences ADD COLUMN IF NOT EXISTS ends_worker boolean NOT NULL DEFAULT false;
+UPDATE ql3_queue_river.ql3_river_fences SET ends_worker = true WHERE cause = 'presumption' AND NOT ends_worker;
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_fences;
 CREATE TRIGGER ql3_guard
   BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_river.ql3_river_fences
   FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_river.ql3_river_incarnation_guard();
 
--- Without the fence, a worker can take a job again unnoticed, and must not be refused later.
-DELETE FROM ql3_queue_river.ql3_river_fences WHERE NOT true;
+-- --no-fence lifts every fence. One that had expired under release 1.4.0 must not come back.
+DELETE FROM ql3_queue_river.ql3_river_fences
+ WHERE NOT true OR NOT ends_worker AND fenced_at < now() - interval '7 days';
 
--- Fences each holder of an attempt that may still be alive. The caller holds the job's row lock, so a
--- late write either precedes the requeue, or waits and then sees the fence.
-CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence_attempt(
-  judged_id text, judged_run text, judged_lost_at timestamptz, wanted_key text, evidence jsonb)
-RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
-DECLARE
-  attempt record;
+-- The caller holds the job's row lock, so a late write either precedes the requeue, or waits and then
+-- sees the fence. A silent wrapper's row is pruned, but it registers again when it returns.
+DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_fence_attempt(text, text, timestamptz, text, jsonb);
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence_attempt(workers text[], wanted_key text, evidence jsonb)
+RETURNS void LANGUAGE plpgsql STRICT SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  -- Once is enough for a batch of jobs.
-  IF current_setting('ql3_preset.worker_0_has_wrappers', true) IS DISTINCT FROM 'yes' THEN
-    PERFORM FROM ql3_queue_river.ql3_river_incarnations WHERE released_at IS NULL LIMIT 1;
-    IF NOT FOUND THEN
-      RETURN;
-    END IF;
-    PERFORM set_config('ql3_preset.worker_0_has_wrappers', 'yes', true);
+  IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences WHERE incarnation = workers[1]) THEN
     DELETE FROM ql3_queue_river.ql3_river_fences
      WHERE ctid = ANY (ARRAY(
              SELECT ctid FROM ql3_queue_river.ql3_river_fences AS f
-              WHERE NOT (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
-                 OR NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
-                                 WHERE id = f.incarnation AND released_at IS NULL)
-              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+              WHERE coalesce((SELECT released_at IS NOT NULL FROM ql3_queue_river.ql3_river_incarnations
+                               WHERE id = f.incarnation),
+                             incarnation NOT IN (SELECT incarnation FROM ql3_queue_river.ql3_river_stops
+                                                  WHERE accepted_at IS NULL))
+                FOR UPDATE SKIP LOCKED));
   END IF;
 
-  attempt := ql3_queue_river.ql3_river_stop_attempt(judged_id, judged_run, judged_lost_at);
-  INSERT INTO ql3_queue_river.ql3_river_fences (incarnation, job_key, cause, fenced_at)
-  SELECT id, wanted_key,
+  INSERT INTO ql3_queue_river.ql3_river_fences (incarnation, job_key, cause, fenced_at, ends_worker)
+  SELECT unnest(workers), wanted_key,
          CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
               WHEN evidence ? 'operator' THEN 'operator'
               ELSE 'probe' END,
-         now()
-    FROM ql3_queue_river.ql3_river_incarnations
-   WHERE id = ANY (ARRAY[attempt.holder]) AND released_at IS NULL
+         now(), true
       ON CONFLICT (incarnation, job_key) DO UPDATE
-     SET cause = excluded.cause, fenced_at = excluded.fenced_at;
+     SET cause = excluded.cause, fenced_at = excluded.fenced_at, ends_worker = true;
 END $$;
 
 -- Whether this transaction sees every fence up to the given epoch. A sequence advances before the
@@ -1100,7 +1094,7 @@ END $$;
 -- The incarnation of this session if it has a fence, or else NULL. The function "incarnation" ignores
 -- a tag that a pooler may have left to another client.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fenced_worker() RETURNS text
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
 DECLARE
   unfenced text := concat('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
            pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass));
@@ -1114,7 +1108,7 @@ BEGIN
   ELSIF EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences) THEN
     PERFORM ql3_queue_river.ql3_river_restore_tag();
     me := ql3_queue_river.ql3_river_incarnation();
-    IF EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences AS f WHERE incarnation = me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')) THEN
+    IF EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences WHERE incarnation = me) THEN
       RETURN me;
     END IF;
     unfenced := unfenced || '/' || current_setting('application_name');
@@ -1128,8 +1122,9 @@ END $$;
 -- Raises the error if this session must not make the write that a row trigger has seen. That is an
 -- AFTER trigger, so this runs once the write has the row's lock. Under READ COMMITTED it then sees a
 -- requeue that it has waited for. At a higher isolation level, such a write fails to serialize.
-CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_check_fence(
-  operation text, OLD record, NEW record, old_xmin xid)
+-- A statement trigger passes no row, and any fence of the worker then applies.
+DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_check_fence(text, record, record, xid);
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_check_fence(operation text, OLD record, NEW record)
 RETURNS void LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
 DECLARE
@@ -1151,21 +1146,18 @@ BEGIN
     ql3_takes := (operation <> 'DELETE' AND (NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
         AND NEW.attempted_at IS NOT NULL) AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL) IS TRUE;
-    SELECT f.xmin, f.cause, f.fenced_at, i.host, i.pid INTO fence
+    SELECT f.job_key, f.cause, f.fenced_at, i.host, i.pid INTO fence
       FROM ql3_queue_river.ql3_river_fences AS f LEFT JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = f.incarnation
-     WHERE f.incarnation = ql3_me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
-       AND CASE WHEN ql3_takes THEN f.cause = 'presumption' ELSE f.job_key = ql3_key END
+     WHERE f.incarnation = ql3_me
+       AND CASE WHEN ql3_takes OR ql3_key IS NULL THEN f.ends_worker ELSE f.job_key = ql3_key END
      LIMIT 1;
     IF NOT FOUND THEN
+      -- Only a fence of release 1.4.0 lets its worker take the job again.
       DELETE FROM ql3_queue_river.ql3_river_fences WHERE ql3_takes AND incarnation = ql3_me AND job_key = ql3_key;
       RETURN;
     END IF;
     -- River and Chancy enqueue a duplicate with an upsert that leaves the row as it is.
-    IF NOT ql3_takes AND (operation = 'UPDATE' AND OLD *= NEW OR CASE WHEN operation = 'DELETE' THEN OLD.finalized_at IS NOT NULL
-              WHEN OLD.state = 'running'
-              THEN cardinality(NEW.errors) > coalesce(cardinality(OLD.errors), 0)
-                   AND NEW.errors[cardinality(NEW.errors)] ->> 'error' LIKE 'Stuck job rescued%'
-              ELSE OLD.state IN ('retryable', 'scheduled') AND NEW.state IN ('available', 'discarded') END) AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
+    IF operation = 'UPDATE' AND OLD *= NEW AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_river.ql3_river_attempts'::pg_catalog.regclass IS NOT NULL THEN
       RETURN;
     END IF;
@@ -1180,17 +1172,17 @@ BEGIN
   RAISE USING
     ERRCODE = 'QL002',
     MESSAGE = format('worker %s (host %s, wrapper PID %s) cannot %s job %s', left(ql3_me, 20),
-                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END, ql3_key),
+                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END,
+                     coalesce(ql3_key, fence.job_key)),
     DETAIL = format('ql3 took %s from this worker at %s, because %s.',
                     CASE WHEN ql3_takes THEN 'a job' ELSE 'the job' END, date_trunc('second', fence.fenced_at),
                     CASE fence.cause WHEN 'presumption' THEN 'the worker was presumed dead'
                                      WHEN 'operator' THEN 'an operator requeued it'
                                      ELSE 'a probe reported the worker as dead' END),
-    HINT = CASE WHEN fence.cause = 'presumption' THEN 'Restart the worker.'
-                ELSE 'Discard the result of this run.' END;
+    HINT = 'Restart the worker, unless ql3 run stops it within seconds.';
 END $$;
 
--- For the writes that the trigger ql3_taken does not see. It has no SET clause; see record.sql.
+-- For the writes that no other trigger sees. It has no SET clause; see record.sql.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
@@ -1199,8 +1191,7 @@ BEGIN
            pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass),
            '/', pg_catalog.current_setting('application_name'), '/'),
          pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
-      PERFORM ql3_queue_river.ql3_river_check_fence(
-        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+      PERFORM ql3_queue_river.ql3_river_check_fence(TG_OP, OLD, NEW);
     END IF;
   RETURN NULL;
 EXCEPTION
@@ -1217,7 +1208,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_lock_records(wanted text[])
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
 SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  -- Procrastinate gets here for each job of a batch, and most jobs have no earlier record.
+  -- Most jobs have no earlier record.
   PERFORM FROM ql3_queue_river.ql3_river_attempts WHERE false;
   IF NOT FOUND THEN
     RETURN true;
@@ -1233,6 +1224,7 @@ BEGIN
   EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
     RAISE LOG 'ql3 cannot record the workers of %: %', 'public.river_job', SQLERRM;
     PERFORM set_config('ql3_preset.worker_0_progress', 'failed', true);
+    
     RETURN false;
   END;
 END $$;
@@ -1277,8 +1269,7 @@ BEGIN
            pg_catalog.pg_sequence_last_value('ql3_queue_river.ql3_river_fence_epoch'::pg_catalog.regclass),
            '/', pg_catalog.current_setting('application_name'), '/'),
          pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
-      PERFORM ql3_queue_river.ql3_river_check_fence(
-        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+      PERFORM ql3_queue_river.ql3_river_check_fence(TG_OP, OLD, NEW);
     END IF;
 
     IF (NEW.state OPERATOR(pg_catalog.=) 'running' AND OLD.state OPERATOR(pg_catalog.<>) 'running'
@@ -1289,6 +1280,7 @@ BEGIN
     END IF;
     progress := coalesce(pg_catalog.current_setting('ql3_preset.worker_0_progress', true), '');
     IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      
       RETURN NULL;
     END IF;
 
@@ -1336,6 +1328,7 @@ BEGIN
       RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
       PERFORM pg_catalog.set_config('ql3_preset.worker_0_progress', 'failed', true);
     END IF;
+    
     RETURN NULL;
   END;
   IF NULL::pg_catalog.text IS NOT NULL AND 'public.river_job'::pg_catalog.regclass IS NOT NULL
@@ -1360,7 +1353,7 @@ SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
   DELETE FROM ql3_queue_river.ql3_river_deaths;
   DELETE FROM ql3_queue_river.ql3_river_attempts;
-  DELETE FROM ql3_queue_river.ql3_river_fences WHERE cause <> 'presumption';
+  DELETE FROM ql3_queue_river.ql3_river_fences WHERE NOT ends_worker;
   RETURN NULL;
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
@@ -1429,7 +1422,7 @@ BEGIN
       ),
       (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_river'::name, wanted,
                      jobs.owner::regrole)
-         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
+         FROM unnest('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker}'::name[]) AS wanted
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
@@ -1520,6 +1513,22 @@ BEGIN
   RETURN false;
 END $$;
 
+-- A restarter inside the wrapper, such as supervisord or a shell loop, hides the worker's death. A job
+-- from before its last replacement is child_missing: nothing shows which process had taken it.
+ALTER TABLE ql3_queue_river.ql3_river_incarnations
+  ADD COLUMN IF NOT EXISTS restarter   text,
+  ADD COLUMN IF NOT EXISTS replaced_at timestamptz;
+
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_restarter(tag text, its_name text, age_ms bigint)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE ql3_queue_river.ql3_river_incarnations
+     SET restarter = left(its_name, 40), replaced_at = now() - age_ms * interval '1 ms',
+         children_at = CASE WHEN age_ms IS NULL THEN children_at ELSE statement_timestamp() END
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
 -- The state of a live wrapper's job, or NULL if nothing suggests that its process has ended.
 -- written_at is the last write to the job by that worker, which shows that it was not lost before.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_child_state(
@@ -1530,6 +1539,7 @@ BEGIN
     SELECT CASE WHEN job_pid = ANY (i.children) THEN NULL
                 WHEN e.ended_at >= written_at
                 THEN CASE WHEN e.is_session THEN 'child_missing' ELSE 'child_exited' END
+                WHEN written_at < i.replaced_at THEN 'child_missing'
                 -- A job that crashes its process at once ends it before the wrapper has seen it.
                 WHEN job_pid <> ALL (i.children) AND taken_at < i.children_at - interval '5 s'
                 THEN 'child_missing' END
@@ -1577,7 +1587,9 @@ SELECT j.id::bigint,
        CASE WHEN p.has_pid THEN split_part(w.name, ':', 2)::integer END,
        w.name,
        a.incarnation,
-       CASE WHEN a.taken_at > i.incarnation_ended_at THEN 'lapsed' ELSE i.incarnation_state END,
+       CASE WHEN a.taken_at > i.incarnation_ended_at THEN 'lapsed' ELSE coalesce(CASE WHEN i.incarnation_reports_children AND i.incarnation_state = 'running'
+                     THEN ql3_queue_river.ql3_river_child_state(i.incarnation, NULL, NULL, a.taken_at, a.taken_at) END,
+                i.incarnation_state) END,
        CASE WHEN a.taken_at > i.incarnation_ended_at THEN NULL ELSE i.incarnation_status END,
        i.incarnation_host
   FROM public.river_job AS j
@@ -2327,8 +2339,8 @@ SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
   FROM ql3_queue_river.ql3_river_running_jobs(ql3_queue_river.ql3_river_intact_when_planned())
  WHERE (SELECT ql3_queue_river.ql3_river_intact(false));
 
--- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
--- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime, --restart-stalled and the fence.
+-- The wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE ql3_queue_river.ql3_river_incarnations
@@ -2355,6 +2367,11 @@ ALTER TABLE ql3_queue_river.ql3_river_stops
   ADD COLUMN IF NOT EXISTS stalled_queue text,
   ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
   ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
+-- Nor has the stop of a worker that has already lost a job. It never expires. Without a fence it is
+-- cancelled from the start, and only tells "ql3 doctor" that the job may run twice.
+ALTER TABLE ql3_queue_river.ql3_river_stops ADD COLUMN IF NOT EXISTS lost_job text COLLATE "C";
+UPDATE ql3_queue_river.ql3_river_stops SET outcome = 'cancelled'
+ WHERE NOT true AND lost_job IS NOT NULL AND accepted_at IS NULL AND outcome IS NULL;
 CREATE INDEX IF NOT EXISTS ql3_river_stops_incarnation ON ql3_queue_river.ql3_river_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_river.ql3_river_stops;
@@ -2530,6 +2547,41 @@ BEGIN
    GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
 END $$;
 
+-- For "ql3 doctor": the queues in which every live worker that has served them is running a job.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_busy_queues() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT t.name FROM ql3_queue_river.ql3_river_queue_takes AS t
+    JOIN ql3_queue_river.ql3_river_incarnation_states AS i ON i.incarnation = t.worker AND i.incarnation_state = 'running'
+   GROUP BY t.name HAVING bool_and((t.worker IN (SELECT ql3_queue_river.ql3_river_busy_workers())) IS TRUE);
+END $$;
+
+-- The open transactions that may be taking a job, or keeping workers from that. One that waits for its
+-- client and has locked no row does neither.
+--
+-- is_hung: its client has gone quiet in the middle of a fetch. Every library commits a take before it
+-- runs the job. A worker of --table that has written the row may be running the job in that transaction.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_lockers()
+RETURNS TABLE (locker text, client_name text, has_written boolean, is_hung boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT l.virtualtransaction, a.application_name, a.backend_xid IS NOT NULL,
+         (a.wait_event_type = 'Client' AND NULL::pg_catalog.interval IS NOT NULL
+          AND a.state_change < clock_timestamp() - least(NULL::pg_catalog.interval / 2, '1 min')
+          AND (l.mode = 'RowShareLock'
+               OR l.mode = 'RowExclusiveLock' AND '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'preset' <> 'table')) IS TRUE
+    FROM pg_locks AS l LEFT JOIN pg_stat_activity AS a ON a.pid = l.pid
+   WHERE l.mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+     AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
+     AND l.relation IN (SELECT 'public.river_job'::regclass UNION SELECT relid FROM pg_partition_tree('public.river_job'))
+     -- What another role's session waits for is hidden.
+     AND (l.mode IN ('RowShareLock', 'RowExclusiveLock') AND a.backend_xid IS NULL
+          AND CASE WHEN a.state IS NULL THEN pg_blocking_pids(a.pid) = '{}'
+                   ELSE a.wait_event_type = 'Client' END) IS NOT TRUE;
+END $$;
+
 -- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_time_stalls() RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -2544,11 +2596,9 @@ BEGIN
     -- update, can keep healthy workers from fetching.
     WITH seen AS (
       INSERT INTO ql3_queue_river.ql3_river_stalls AS s
-      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
-                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
-                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-                         AND relation IN (SELECT 'public.river_job'::regclass
-                                          UNION SELECT relid FROM pg_partition_tree('public.river_job'))),
+      SELECT *, ARRAY(SELECT DISTINCT locker FROM ql3_queue_river.ql3_river_lockers()
+                       WHERE NOT (is_hung AND EXISTS (SELECT FROM unnest(suspects) AS suspect
+                                                       WHERE strpos(client_name, left(suspect, 20)) > 0))),
              began, began
         FROM ql3_queue_river.ql3_river_neglected()
           ON CONFLICT (queue) DO UPDATE
@@ -2601,10 +2651,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock
 DECLARE
   me constant text := tag || '/' || session_user::text;
 BEGIN
-  PERFORM FROM pg_stat_activity AS a
-   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
-     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
-                   SELECT 'public.river_job'::regclass UNION SELECT relid FROM pg_partition_tree('public.river_job')));
+  PERFORM FROM ql3_queue_river.ql3_river_lockers() WHERE strpos(client_name, tag) > 0 AND has_written AND NOT is_hung;
   RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT ql3_queue_river.ql3_river_busy_workers())
               THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
                       FROM ql3_queue_river.ql3_river_queue_takes WHERE worker = me)
@@ -2646,6 +2693,63 @@ BEGIN
   END IF;
 END $$;
 
+-- The workers that have taken an attempt and may still be running it, or NULL. A pool whose child has
+-- ended with the job is not among them.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_late_workers(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text[] LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  attempt record;
+  takers text[];
+BEGIN
+  IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations WHERE released_at IS NULL) THEN
+    RETURN NULL;
+  END IF;
+  attempt := ql3_queue_river.ql3_river_stop_attempt(judged_id, judged_run, judged_lost_at);
+  IF attempt.listed IS NULL OR attempt.holder_state = 'child_exited' THEN
+    RETURN NULL;
+  END IF;
+  takers := ARRAY[attempt.holder];
+  RETURN (SELECT array_agg(id) FROM ql3_queue_river.ql3_river_incarnations WHERE id = ANY (takers) AND released_at IS NULL);
+END $$;
+
+-- Stops those workers, and returns them. The grace period is short, because the fence may be failing
+-- a statement that all their jobs share, such as pgqueuer's heartbeat or River's batch of completions.
+-- A wrapper that was presumed dead kills its worker without a request.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_dismiss_takers(
+  judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb)
+RETURNS text[] LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  workers constant text[] := ql3_queue_river.ql3_river_late_workers(judged_id, judged_run, judged_lost_at);
+BEGIN
+  IF workers IS NULL OR evidence ->> 'ended' = 'presumed' THEN
+    RETURN workers;
+  END IF;
+  -- The process probe can see a child of Solid Queue's pool die before the wrapper reports that. No late
+  -- run is left then, and the rest of the pool is healthy.
+  IF evidence ?& '{host, pid, seen}' AND EXISTS (
+       SELECT FROM ql3_queue_river.ql3_river_incarnation_states WHERE incarnation = ALL (workers) AND incarnation_state = 'running') THEN
+    RETURN NULL;
+  END IF;
+  IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops WHERE incarnation = workers[1]) THEN
+    DELETE FROM ql3_queue_river.ql3_river_stops
+     WHERE request IN (SELECT request FROM ql3_queue_river.ql3_river_stops
+                        WHERE requested_at < now() - interval '30 days' FOR UPDATE SKIP LOCKED);
+  END IF;
+  INSERT INTO ql3_queue_river.ql3_river_stops (incarnation, lost_job, grace, outcome)
+  SELECT id, judged_id, '5 seconds', CASE WHEN NOT true THEN 'cancelled' END
+    FROM ql3_queue_river.ql3_river_incarnations WHERE id = ANY (workers) AND ended_at IS NULL;
+  RETURN workers;
+END $$;
+
+-- The wrapper asks this when its worker has exited, which pg-boss 10 and graphile-worker do on the fence.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_fenced(tag text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops
+                  WHERE incarnation = tag || '/' || session_user::text AND lost_job IS NOT NULL AND outcome IS NULL);
+END $$;
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
 --
@@ -2671,12 +2775,15 @@ BEGIN
   -- A request that was accepted is checked again if the wrapper never got the reply.
   FOR stop IN
     SELECT * FROM ql3_queue_river.ql3_river_stops
-     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
-       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+     WHERE incarnation = me.id AND coalesce(job_id, lost_job) IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN lost_job IS NOT NULL OR expires_at > clock_timestamp()
+                ELSE NOT stopping END
   LOOP
-    IF (ql3_queue_river.ql3_river_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+    IF stop.lost_job IS NOT NULL
+       OR (ql3_queue_river.ql3_river_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
       UPDATE ql3_queue_river.ql3_river_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
-      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+      RETURN QUERY SELECT coalesce(stop.job_id, stop.lost_job),
+                          (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
     ELSE
       UPDATE ql3_queue_river.ql3_river_stops SET accepted_at = NULL, outcome = 'cancelled'
        WHERE request = stop.request;
@@ -2701,7 +2808,8 @@ END $$;
 -- named: a request names it, and the death counts as usual.
 -- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
 -- worker for each of its attempts.
--- spared: its worker was stopped because of another job.
+-- spared: its worker was stopped because of another job, or has exited behind a fence. The jobs of a
+-- lost pod are requeued one by one, and the fence for the first must not spare the others.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_effect_on(
   worker text, judged_id text, judged_lost_at timestamptz)
 RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -2709,7 +2817,10 @@ BEGIN
   RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
                       WHEN bool_or(named AND accepted) THEN 'named'
                       WHEN bool_or(accepted) THEN 'spared'
-                      WHEN bool_or(named) THEN 'named' END
+                      WHEN bool_or(named) THEN 'named'
+                      WHEN bool_or(lost_job IS NOT NULL AND outcome IS NULL)
+                      THEN (SELECT 'spared' FROM ql3_queue_river.ql3_river_incarnations
+                             WHERE id = worker AND how = 'exited') END
             FROM ql3_queue_river.ql3_river_stops,
                  LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
                                  accepted_at IS NOT NULL) AS stop (named, accepted)
@@ -2723,7 +2834,8 @@ RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   -- A stop precedes the verdict, so this holds for the rest of a batch.
   IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops AS s
-                   JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = s.incarnation) THEN
+                   JOIN ql3_queue_river.ql3_river_incarnations AS i ON i.id = s.incarnation
+                  WHERE s.lost_job IS NULL OR s.accepted_at IS NOT NULL OR i.how = 'exited') THEN
     PERFORM set_config('ql3_preset.worker_0_stops', 'none', true);
     RETURN NULL;
   END IF;
@@ -2752,7 +2864,7 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_overdue() RETURNS jsonb LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 DECLARE
-  max_runtime constant interval := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
+  max_runtime constant interval := ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
   cutoff constant timestamptz := clock_timestamp() - max_runtime;
 BEGIN
   IF max_runtime IS NULL THEN
@@ -2781,6 +2893,19 @@ BEGIN
      ORDER BY job.started_at LIMIT 1000));
 END $$;
 
+-- A worker and its other jobs, for the operator who is about to stop it.
+CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_plan(worker text, wanted_id text) RETURNS jsonb
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  others constant text[] := ARRAY(SELECT job.id::text FROM ql3_queue_river.ql3_river_source AS job
+                                   WHERE job.incarnation = worker AND job.id::text <> wanted_id
+                                   ORDER BY job.started_at, job.id);
+BEGIN
+  RETURN (SELECT jsonb_build_object('worker', id, 'host', host, 'pid', pid, 'other_jobs', others[:100],
+                                    'other_count', cardinality(others)) || jsonb_build_object('others_fail', ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE)
+            FROM ql3_queue_river.ql3_river_incarnations WHERE id = worker);
+END $$;
+
 -- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_stop_request(
   wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
@@ -2790,12 +2915,11 @@ SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS
 DECLARE
   attempt record;
   worker record;
-  others text[];
   result text;
   earlier record;
   is_repeated boolean;
   stop record;
-  reply jsonb;
+  reply jsonb := '{}';
 BEGIN
   IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
@@ -2817,16 +2941,19 @@ BEGIN
        jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
     result := 'stale';
   END IF;
+  -- The workers that a requeue without this request would fence and stop.
+  IF dry_run AND true THEN
+    SELECT jsonb_strip_nulls(jsonb_build_object('fenced', jsonb_agg(
+             ql3_queue_river.ql3_river_stop_plan(id, wanted_id) || jsonb_build_object('stoppable', stoppable))))
+      INTO reply
+      FROM unnest(ql3_queue_river.ql3_river_late_workers(wanted_id, wanted_run, wanted_lost_at)) AS late
+      JOIN ql3_queue_river.ql3_river_incarnations ON id = late AND ended_at IS NULL;
+  END IF;
   IF result IS NOT NULL THEN
-    RETURN jsonb_build_object('result', result);
+    RETURN reply || jsonb_build_object('result', result);
   END IF;
 
-  others := ARRAY(SELECT job.id::text FROM ql3_queue_river.ql3_river_source AS job
-                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
-                   ORDER BY job.started_at, job.id);
-  reply := jsonb_build_object(
-    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
-    'other_jobs', others[:100], 'other_count', cardinality(others)) || jsonb_build_object('others_fail', ('{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE);
+  reply := reply || '{"result": "eligible"}' || ql3_queue_river.ql3_river_stop_plan(worker.id, wanted_id);
   IF dry_run THEN
     RETURN reply;
   END IF;
@@ -2968,7 +3095,11 @@ BEGIN
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
   unused := set_config('ql3_transition.is_running', 'on', true);
   IF true AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
-    PERFORM ql3_queue_river.ql3_river_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+    PERFORM ql3_queue_river.ql3_river_fence_attempt(
+      ql3_queue_river.ql3_river_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
+      coalesce(evidence, '{}'));
+  ELSIF evidence ? 'operator' THEN
+    PERFORM ql3_queue_river.ql3_river_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence);
   END IF;
   -- River's backoff grows with the number of errors, so a spared job gets none.
   IF death.deaths = 0 AND NOT death.failed THEN
@@ -3042,7 +3173,7 @@ BEGIN
     RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
   ELSIF current_setting('ql3_preset.worker_0_reported', true) IS DISTINCT FROM 'on' THEN
     PERFORM set_config('ql3_preset.worker_0_reported', 'on', true);
-    RAISE INFO 'kind %: requeued', '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+    RAISE INFO 'kind %: requeued', '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
   END IF;
   RETURN true;
 END $$;
@@ -3103,7 +3234,7 @@ END $$;
 -- The CLI reads the revision and the settings from these comments. Release 1.1.0 reads the alias's.
 DO $$
 DECLARE
-  settings constant jsonb := '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":5,"trust_pooler":false}'::jsonb || jsonb_build_object('schema', (parse_ident('public.river_job'))[1]::name);
+  settings constant jsonb := '{"allow_published":false,"kind":"river","max_deaths":null,"on_death":"retry","own_schema":true,"preset":"river","revision":6,"trust_pooler":false}'::jsonb || jsonb_build_object('schema', (parse_ident('public.river_job'))[1]::name);
   function text;
 BEGIN
   FOREACH function IN ARRAY ARRAY['ql3_queue_river.ql3_river_requeue', 'public.ql3_river_put_back'] LOOP
@@ -3129,12 +3260,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -3239,12 +3370,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
+               AND (relname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(relname, 'ql3_river_started_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_lock_records, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
+             WHERE proname = ANY ('{ql3_river_advance_clocks, ql3_river_alias_key, ql3_river_alias_rows, ql3_river_attempts, ql3_river_busy_queues, ql3_river_busy_workers, ql3_river_check_fence, ql3_river_child_exits, ql3_river_child_state, ql3_river_closed_window, ql3_river_count_death, ql3_river_count_shutdown, ql3_river_deaths, ql3_river_dismiss_takers, ql3_river_due_queues, ql3_river_excuses_shutdown, ql3_river_fence, ql3_river_fence_attempt, ql3_river_fence_epoch, ql3_river_fenced_worker, ql3_river_fences, ql3_river_incarnation, ql3_river_incarnation_attend, ql3_river_incarnation_children, ql3_river_incarnation_crowding, ql3_river_incarnation_doomed, ql3_river_incarnation_ended, ql3_river_incarnation_entry, ql3_river_incarnation_evict, ql3_river_incarnation_evicted, ql3_river_incarnation_exit, ql3_river_incarnation_fenced, ql3_river_incarnation_guard, ql3_river_incarnation_has_job, ql3_river_incarnation_idle, ql3_river_incarnation_presume, ql3_river_incarnation_prune, ql3_river_incarnation_register, ql3_river_incarnation_release, ql3_river_incarnation_released, ql3_river_incarnation_renew, ql3_river_incarnation_restarter, ql3_river_incarnation_shutdown, ql3_river_incarnation_states, ql3_river_incarnation_stop, ql3_river_incarnation_turn, ql3_river_incarnation_witness, ql3_river_incarnations, ql3_river_intact, ql3_river_intact_when_planned, ql3_river_is_sole_holder, ql3_river_is_vacant, ql3_river_judge_silence, ql3_river_judge_suspect, ql3_river_late_workers, ql3_river_lock_records, ql3_river_lockers, ql3_river_named_incarnations, ql3_river_neglected, ql3_river_note_outcome, ql3_river_note_queue, ql3_river_note_taker, ql3_river_presumption_holds, ql3_river_presumption_used, ql3_river_prune, ql3_river_prune_children, ql3_river_prune_deaths, ql3_river_prune_takes, ql3_river_pulse, ql3_river_queue_takes, ql3_river_records_are_plain, ql3_river_replicated, ql3_river_requeue, ql3_river_requeue_key, ql3_river_requeue_stop, ql3_river_restore_tag, ql3_river_running_jobs, ql3_river_sees_fences, ql3_river_shut_down, ql3_river_silence, ql3_river_source, ql3_river_stalls, ql3_river_stop_attempt, ql3_river_stop_effect, ql3_river_stop_effect_on, ql3_river_stop_overdue, ql3_river_stop_plan, ql3_river_stop_progress, ql3_river_stop_request, ql3_river_stops, ql3_river_table_or_none, ql3_river_taken, ql3_river_takers, ql3_river_time_stalls, ql3_river_truncated, ql3_river_vain_restarts, ql3_river_witness_turns, ql3_river_worker, ql3_river_running, ql3_river_finished, ql3_river_job_rows, ql3_river_latest_take, ql3_river_may_take_jobs, ql3_river_recent_workers, ql3_river_running_job, ql3_river_sample_takes, ql3_river_tag_in, ql3_river, ql3_river_put_back, ql3_river_started}'::name[]) OR starts_with(proname, 'ql3_river_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (

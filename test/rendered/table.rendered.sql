@@ -1,9 +1,9 @@
--- ql3 preset for a job table, revision 5
+-- ql3 preset for a job table, revision 6
 --
 -- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
--- Limitation: a job that is handed to another process without a write to its row can be requeued
--- while it runs, because ql3 sees only the process that marked it as running. If your jobs are
--- handed on, let the executor write a column, and add it to --running: AND worker_id IS NOT NULL.
+-- Limitation: ql3 assumes that the process that marks a job as running also executes it. A job that is
+-- handed to another process without a write to its row can be requeued while it runs. If an API server
+-- or a launcher writes the rows for your workers, do not wrap it. Use --worker and --started instead.
 BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = pg_catalog, pg_temp;
 SET LOCAL client_min_messages = warning;
@@ -177,12 +177,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -242,12 +242,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -286,7 +286,7 @@ BEGIN
       SELECT tgname, tgrelid::regclass, tgenabled FROM pg_trigger
        WHERE object.is_trigger AND tgfoid = object.oid AND tgparentid = 0
          AND tgname IN ('ql3_taken', 'ql3_truncated', 'ql3_inserted', 'ql3_written', 'ql3_deleting',
-                        'ql3_deleted', 'ql3_fence')
+                        'ql3_deleted', 'ql3_fence', 'ql3_bypassed')
     LOOP
       IF trigger.tgrelid = '"public"."jobs"'::regclass AND trigger.tgname = 'ql3_taken' THEN
         PERFORM set_config('ql3_preset.trigger_state', trigger.tgenabled::text, true);
@@ -300,7 +300,7 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = '"public"."jobs"'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
           AND NOT starts_with(object.name, 'ql3_jobs') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
     ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) THEN
@@ -318,7 +318,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
+     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[])
           OR n.nspname = 'public'::name AND c.relname = '');
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -755,7 +755,7 @@ BEGIN
   IF stop = 'spared' THEN
     DELETE FROM ql3_queue_jobs.ql3_jobs_deaths WHERE job_id = job AND is_new_job;
     -- With --on-death fail, no interrupted job may run again, whatever interrupted it.
-    death := ROW(job, 0, '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
+    death := ROW(job, 0, '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail', now(), 0, false);
     RETURN death;
   END IF;
   INSERT INTO ql3_queue_jobs.ql3_jobs_deaths
@@ -807,8 +807,8 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_count_shutdown(
 RETURNS ql3_queue_jobs.ql3_jobs_deaths
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 DECLARE
-  never_repeats constant boolean := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
-  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ? 'spare_deploys';
+  never_repeats constant boolean := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail') IS TRUE;
+  is_spared constant boolean := may_spare AND NOT never_repeats AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ? 'spare_deploys';
   fails constant boolean := never_repeats OR last_attempt IS TRUE AND NOT is_spared;
   death ql3_queue_jobs.ql3_jobs_deaths;
 BEGIN
@@ -911,7 +911,7 @@ BEGIN
   RETURN CASE WHEN stop = 'repeated' THEN 'overrun'
               WHEN stop IS NULL AND worker IN (SELECT ql3_queue_jobs.ql3_jobs_shut_down())
                    AND ql3_queue_jobs.ql3_jobs_excuses_shutdown(job_id, deaths = 0)
-                   AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' <> 'fail' THEN NULL
+                   AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' <> 'fail' THEN NULL
               WHEN stop IS DISTINCT FROM 'spared' AND deaths + 1 >= 5 THEN 'crash loop' END;
 END $$;
 
@@ -947,6 +947,65 @@ END $$;
 DO $$
 BEGIN
   EXECUTE format('DROP FUNCTION IF EXISTS %I.%I(boolean)', 'ql3_queue_jobs'::name, 'ql3_jobs_note_ending');
+END $$;
+
+-- A migration that rewrites the job table, as pgqueuer's upgrade to bigint keys does, gives every row
+-- a new xmin and fires no trigger. That also erases the trace of any write that the triggers missed.
+-- So a record survives a rewrite only if they cannot have missed one.
+
+-- When a write may last have gone unrecorded, in microseconds. Setting a sequence waits for no other
+-- writer, and is not replicated to subscribers.
+CREATE SEQUENCE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_missed_at OWNED BY ql3_queue_jobs.ql3_jobs_attempts.row_xmin;
+
+-- ENABLE TRIGGER ALL, as in Rails' fixtures, makes its trigger fire in ordinary sessions instead.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_bypassed() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER AS $$
+BEGIN
+  IF pg_catalog.current_setting('session_replication_role') OPERATOR(pg_catalog.=) 'replica' THEN
+    BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- Whether this version of a row was written by a transaction that altered the table.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_is_rewritten(row_xmin xid) RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN EXISTS (
+    SELECT FROM pg_class AS c JOIN pg_attribute AS a ON a.attrelid = c.oid
+     WHERE c.oid = to_regclass('"public"."jobs"') AND c.relfilenode <> c.oid AND row_xmin IN (c.xmin, a.xmin));
+END $$;
+
+-- Whether a rewrite is all that has happened to a row since the triggers last saw it.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_is_only_rewritten(row_xmin xid, seen_xmin xid, seen_at timestamptz)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  jobs regclass;
+  triggers_are_untouched boolean;
+  has_unseen_writers boolean;
+  schema_was_changed boolean;
+BEGIN
+  IF NOT ql3_queue_jobs.ql3_jobs_is_rewritten(row_xmin) THEN
+    RETURN false;
+  END IF;
+  jobs := to_regclass('"public"."jobs"');
+  -- One transaction created them. Disabling one gives it another xmin.
+  triggers_are_untouched := count(DISTINCT xmin::text) = 1 AND bool_or(tgname = 'ql3_bypassed' AND tgenabled = 'R')
+    FROM pg_trigger WHERE tgrelid = jobs AND tgname IN ('ql3_taken', 'ql3_written', 'ql3_inserted', 'ql3_bypassed');
+  -- Neither a subscription nor a write through a parent or a partition fires the statement trigger.
+  has_unseen_writers := EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = jobs)
+                        OR EXISTS (SELECT FROM pg_inherits WHERE jobs IN (inhrelid, inhparent));
+  -- While the schema has another name, the triggers can note nothing.
+  schema_was_changed := age(xmin) BETWEEN 0 AND age(seen_xmin) FROM pg_namespace WHERE nspname = 'ql3_queue_jobs'::name;
+  RETURN (triggers_are_untouched AND NOT has_unseen_writers AND NOT schema_was_changed
+          AND pg_sequence_last_value(to_regclass('ql3_queue_jobs.ql3_jobs_missed_at')) < 1e6 * extract(epoch FROM seen_at)) IS TRUE;
+EXCEPTION WHEN OTHERS THEN
+  RETURN false;  -- A worker's write calls this too, and must not fail.
 END $$;
 
 -- The functions that the triggers of table-recording.sql call, besides that of record.sql.
@@ -1062,7 +1121,8 @@ BEGIN
   RETURNING a.row_xmin, a.generation, a.taker, a.holders, a.written_at, a.cause, a.changed,
             a.joined_at, a.edits, a.deaths INTO known;
 
-  IF known.row_xmin <> old_xmin OR known.holders IS NULL THEN
+  IF known.holders IS NULL OR known.row_xmin <> old_xmin
+     AND NOT ql3_queue_jobs.ql3_jobs_is_only_rewritten(old_xmin, known.row_xmin, known.written_at[1]) THEN
     -- The take's own trigger may follow, and then counts on from here; see is_nested_write.
     known.deaths := CASE WHEN known.holders IS NULL OR known.cause = 'unseen' THEN known.deaths ELSE 0 END;
     SELECT new_xmin, new_xmin, '', '{""}', ARRAY[statement_timestamp()], 'unseen', NULL, NULL, NULL
@@ -1148,6 +1208,12 @@ DECLARE
 BEGIN
   PERFORM set_config('ql3_preset.worker_0_batch', '', true);
   IF jobs IS DISTINCT FROM to_regclass('"public"."jobs"') THEN
+    BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
     RETURN;  -- The table was renamed, and the source reports that.
   ELSIF NOT ql3_queue_jobs.ql3_jobs_lock_records(ql3_ids::text[]) THEN
     RETURN;
@@ -1209,35 +1275,80 @@ LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
   IF pg_catalog.current_setting('ql3_preset.worker_0_batch', true) OPERATOR(pg_catalog.<>) '' THEN
     PERFORM ql3_queue_jobs.ql3_jobs_record_batch(TG_RELID);
-  ELSIF TG_OP OPERATOR(pg_catalog.=) 'DELETE' AND NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
-        AND pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_takes', true))
-            OPERATOR(pg_catalog.=) '' THEN
+  END IF;
+  IF TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN
+    DECLARE
+      unused pg_catalog.text;
     BEGIN
-      PERFORM ql3_queue_jobs.ql3_jobs_forget_deleted(TG_RELID);
-    EXCEPTION WHEN OTHERS OR assert_failure THEN
+      -- The statement may have waited for a requeue, and has then deleted that job unchecked.
+      IF pg_catalog.current_setting('ql3_preset.worker_0_skips_rows', true) OPERATOR(pg_catalog.=) 'on' THEN
+        unused := pg_catalog.set_config('ql3_preset.worker_0_skips_rows', '', true);
+        IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(TG_OP, OLD, NEW);
+    END IF;
+      END IF;
+      IF NOT (pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable')
+         AND pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_takes', true)) OPERATOR(pg_catalog.=) '' THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_forget_deleted(TG_RELID);
+      END IF;
+    EXCEPTION WHEN SQLSTATE 'QL002' THEN
+      RAISE;
+    WHEN OTHERS OR assert_failure THEN
       NULL;
     END;
   END IF;
   RETURN NULL;
 END $$;
 
--- Turns the row trigger off for a DELETE that cannot teach anything.
+-- Turns the row trigger off for one DELETE, if that cannot teach anything and its worker has no fence.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_deleting() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+  unused pg_catalog.text;
 BEGIN
-  IF (pg_catalog.current_setting('ql3_preset.worker_0_finishes', true) OPERATOR(pg_catalog.=) TG_ARGV[0]) THEN
-    RETURN NULL;
-  END IF;
-  BEGIN
-    IF pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:') THEN
-      PERFORM ql3_queue_jobs.ql3_jobs_knows_endings(TG_ARGV[0]);
-    ELSE
-      PERFORM pg_catalog.set_config('ql3_preset.worker_0_finishes', TG_ARGV[0], true);
+  IF (pg_catalog.current_setting('ql3_preset.worker_0_finishes', true) OPERATOR(pg_catalog.=) TG_ARGV[0]) IS NOT TRUE
+     AND pg_catalog.starts_with(pg_catalog.current_setting('application_name'), 'ql3:') THEN
+    IF NOT ql3_queue_jobs.ql3_jobs_knows_endings(TG_ARGV[0]) THEN
+      RETURN NULL;
     END IF;
-  EXCEPTION WHEN OTHERS OR assert_failure THEN
-    NULL;
-  END;
+  END IF;
+  IF true AND pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%' AND NOT pg_catalog.starts_with(
+         pg_catalog.concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
+           pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
+           '/', pg_catalog.current_setting('application_name'), '/'),
+         pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
+    IF ql3_queue_jobs.ql3_jobs_fenced_worker() IS NOT NULL THEN
+      RETURN NULL;
+    END IF;
+  END IF;
+  unused := pg_catalog.set_config('ql3_preset.worker_0_skips_rows', 'on', true);
   RETURN NULL;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  RETURN NULL;
+END $$;
+
+-- For "ql3 doctor": a wrapped process has inserted a running row, which ql3 would not recover without
+-- --inserter-runs. A finished run leaves no other trace of that.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_inserter() RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '1ms' AS $$
+DECLARE
+  tag constant text := substring(current_setting('application_name') FROM 'ql3:[0-9a-f]{16}');
+BEGIN
+  INSERT INTO ql3_queue_jobs.ql3_jobs_takers (id, noted_at, client_name, last_take)
+  SELECT 'inserter ' || tag, statement_timestamp(), tag, 0
+   WHERE tag IS NOT NULL AND pg_relation_size('ql3_queue_jobs.ql3_jobs_takers') < 8 * 1024 * 1024
+      ON CONFLICT DO NOTHING;
+  IF FOUND AND current_setting('transaction_isolation') = 'read committed' THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_takers
+     WHERE id IN (SELECT id FROM ql3_queue_jobs.ql3_jobs_takers WHERE id LIKE 'inserter %'
+                   ORDER BY noted_at DESC OFFSET 1000 FOR UPDATE SKIP LOCKED);
+  END IF;
+EXCEPTION WHEN OTHERS OR assert_failure THEN
+  NULL;
 END $$;
 
 -- Records the rows that were inserted as running. Their holder is unknown, so that an xmin that is
@@ -1276,6 +1387,7 @@ BEGIN
                ended_attempt = CASE WHEN a.taker OPERATOR(pg_catalog.<>) '' THEN a.taken_at
                                     ELSE a.ended_attempt END;
       PERFORM pg_catalog.set_config('lock_timeout', ql3_timeout, true);
+      PERFORM ql3_queue_jobs.ql3_jobs_note_inserter() WHERE pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%';
       IF pg_catalog.random() OPERATOR(pg_catalog.<) 0.0005 THEN
         PERFORM ql3_queue_jobs.ql3_jobs_prune();
       END IF;
@@ -1285,6 +1397,12 @@ BEGIN
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot record the running jobs inserted into %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME,
             SQLERRM;
+  BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
   RETURN NULL;
 END $$;
 
@@ -1345,6 +1463,22 @@ BEGIN
      WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
 END $$;
 
+-- The holders that have taken a job, or have taken it over. A web process must not be stopped because
+-- it has saved the row unchanged, or has touched its timestamp, as Rails does for a child record.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_job_takers(job_id text) RETURNS text[]
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN ARRAY(
+    SELECT holder FROM ql3_queue_jobs.ql3_jobs_attempts AS a, unnest(a.holders) AS holder
+     WHERE a.id = job_id::pg_catalog.int8
+       AND (holder = a.taker OR EXISTS (
+              SELECT FROM jsonb_array_elements_text(a.edits -> holder) AS edit,
+                          string_to_array(edit, E'\n') AS written
+               WHERE written && '{"status"}'::text[]
+                  OR edit !~* '^((last_?)?(updated|modified)(_?at|_?on)?)?$'
+                     AND ql3_queue_jobs.ql3_jobs_resembles_take(written))));
+END $$;
+
 -- The position of the holder that the source names. It is a dead one only if all are dead. A
 -- process that outlives its wrapper, as under pm2, is not dead. If one is only presumed dead, so is
 -- the job.
@@ -1373,7 +1507,7 @@ BEGIN
   RETURN CASE
     WHEN doubt = 'taken' THEN
       'The process that took this job was not started by ql3 run, or its tag did not reach the '
-      'database.'
+      'database. If it only records the jobs of others, use --worker instead.'
     WHEN doubt = 'inserted' AND false THEN
       'The process that inserted this running job was not started by ql3 run.'
     WHEN doubt = 'inserted' THEN
@@ -1397,9 +1531,12 @@ BEGIN
     WHEN doubt = 'earlier' THEN 'This job was already running when the table was attached.'
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded, for example while triggers were disabled.'
+    WHEN doubt = 'rewritten' THEN
+      'A migration rewrote the table while this job was running, and ql3 cannot rule out that '
+      'another process took the job over.'
     WHEN doubt = 'handoff' THEN
       'The process that took this job has ended, but it may have handed the job on. Recovery starts '
-      'once a worker has both taken and finished a job.'
+      'once a worker has both taken and finished a job. If it does hand jobs on, use --worker.'
     WHEN doubt = 'overrun' THEN
       'The job has overrun --max-runtime twice, and its worker was stopped. Without --fail, it is '
       'left for the operator.'
@@ -1618,9 +1755,9 @@ BEGIN
   RETURN NULL::pg_catalog.interval IS NULL AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts);
 END $$;
 
--- The fence against late workers. A worker that may still be alive when ql3 takes a job from it can
--- no longer change that job, unless it takes the job again. One that was presumed dead is about to be
--- killed, and can take no job at all. Such a write raises the error QL002.
+-- The fence against late workers. A worker that may still be alive when ql3 takes a job from it is
+-- stopped, because no library expects the writes to one row to keep failing. Until it has ended, it
+-- can neither change that job nor take one. Such a write raises the error QL002.
 --
 -- Each new fence advances a sequence, the epoch, which every session sees at once. A session that has
 -- found no fence for its worker does not look again until the epoch changes; see check_fence in defaults.sql.
@@ -1634,50 +1771,44 @@ CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_fences (
   epoch       bigint GENERATED BY DEFAULT AS IDENTITY (SEQUENCE NAME ql3_queue_jobs.ql3_jobs_fence_epoch),
   PRIMARY KEY (incarnation, job_key)
 ) WITH (vacuum_truncate = off);
+-- Release 1.4.0 stopped no worker. Its fences cover only their job, and "ql3 doctor" asks for a restart.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_fences ADD COLUMN IF NOT EXISTS ends_worker boolean NOT NULL DEFAULT false;
+UPDATE ql3_queue_jobs.ql3_jobs_fences SET ends_worker = true WHERE cause = 'presumption' AND NOT ends_worker;
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_fences;
 CREATE TRIGGER ql3_guard
   BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_fences
   FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
 
--- Without the fence, a worker can take a job again unnoticed, and must not be refused later.
-DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE NOT true;
+-- --no-fence lifts every fence. One that had expired under release 1.4.0 must not come back.
+DELETE FROM ql3_queue_jobs.ql3_jobs_fences
+ WHERE NOT true OR NOT ends_worker AND fenced_at < now() - interval '7 days';
 
--- Fences each holder of an attempt that may still be alive. The caller holds the job's row lock, so a
--- late write either precedes the requeue, or waits and then sees the fence.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fence_attempt(
-  judged_id text, judged_run text, judged_lost_at timestamptz, wanted_key text, evidence jsonb)
-RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
-DECLARE
-  attempt record;
+-- The caller holds the job's row lock, so a late write either precedes the requeue, or waits and then
+-- sees the fence. A silent wrapper's row is pruned, but it registers again when it returns.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_fence_attempt(text, text, timestamptz, text, jsonb);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fence_attempt(workers text[], wanted_key text, evidence jsonb)
+RETURNS void LANGUAGE plpgsql STRICT SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  -- Once is enough for a batch of jobs.
-  IF current_setting('ql3_preset.worker_0_has_wrappers', true) IS DISTINCT FROM 'yes' THEN
-    PERFORM FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE released_at IS NULL LIMIT 1;
-    IF NOT FOUND THEN
-      RETURN;
-    END IF;
-    PERFORM set_config('ql3_preset.worker_0_has_wrappers', 'yes', true);
+  IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences WHERE incarnation = workers[1]) THEN
     DELETE FROM ql3_queue_jobs.ql3_jobs_fences
      WHERE ctid = ANY (ARRAY(
              SELECT ctid FROM ql3_queue_jobs.ql3_jobs_fences AS f
-              WHERE NOT (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
-                 OR NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
-                                 WHERE id = f.incarnation AND released_at IS NULL)
-              LIMIT 1000 FOR UPDATE SKIP LOCKED));
+              WHERE coalesce((SELECT released_at IS NOT NULL FROM ql3_queue_jobs.ql3_jobs_incarnations
+                               WHERE id = f.incarnation),
+                             incarnation NOT IN (SELECT incarnation FROM ql3_queue_jobs.ql3_jobs_stops
+                                                  WHERE accepted_at IS NULL))
+                FOR UPDATE SKIP LOCKED));
   END IF;
 
-  attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at);
-  INSERT INTO ql3_queue_jobs.ql3_jobs_fences (incarnation, job_key, cause, fenced_at)
-  SELECT id, wanted_key,
+  INSERT INTO ql3_queue_jobs.ql3_jobs_fences (incarnation, job_key, cause, fenced_at, ends_worker)
+  SELECT unnest(workers), wanted_key,
          CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
               WHEN evidence ? 'operator' THEN 'operator'
               ELSE 'probe' END,
-         now()
-    FROM ql3_queue_jobs.ql3_jobs_incarnations
-   WHERE id = ANY ((SELECT holders FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = judged_id::pg_catalog.int8)::text[]) AND released_at IS NULL
+         now(), true
       ON CONFLICT (incarnation, job_key) DO UPDATE
-     SET cause = excluded.cause, fenced_at = excluded.fenced_at;
+     SET cause = excluded.cause, fenced_at = excluded.fenced_at, ends_worker = true;
 END $$;
 
 -- Whether this transaction sees every fence up to the given epoch. A sequence advances before the
@@ -1704,7 +1835,7 @@ END $$;
 -- The incarnation of this session if it has a fence, or else NULL. The function "incarnation" ignores
 -- a tag that a pooler may have left to another client.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fenced_worker() RETURNS text
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
 DECLARE
   unfenced text := concat('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass::pg_catalog.oid, ' ',
            pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass));
@@ -1718,7 +1849,7 @@ BEGIN
   ELSIF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences) THEN
     PERFORM ql3_queue_jobs.ql3_jobs_restore_tag();
     me := ql3_queue_jobs.ql3_jobs_incarnation();
-    IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences AS f WHERE incarnation = me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')) THEN
+    IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_fences WHERE incarnation = me) THEN
       RETURN me;
     END IF;
     unfenced := unfenced || '/' || current_setting('application_name');
@@ -1732,8 +1863,9 @@ END $$;
 -- Raises the error if this session must not make the write that a row trigger has seen. That is an
 -- AFTER trigger, so this runs once the write has the row's lock. Under READ COMMITTED it then sees a
 -- requeue that it has waited for. At a higher isolation level, such a write fails to serialize.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_check_fence(
-  operation text, OLD record, NEW record, old_xmin xid)
+-- A statement trigger passes no row, and any fence of the worker then applies.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_check_fence(text, record, record, xid);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_check_fence(operation text, OLD record, NEW record)
 RETURNS void LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' SET jit = off AS $$
 DECLARE
@@ -1751,23 +1883,24 @@ BEGIN
       RETURN;
     END IF;
     ql3_key := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
-        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN CASE WHEN operation = 'INSERT' THEN NEW."id"::pg_catalog.int8 ELSE OLD."id"::pg_catalog.int8 END::text END;
+        AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN CASE WHEN operation = 'INSERT' THEN NEW."id"::pg_catalog.int8 WHEN NOT OLD IS NULL THEN OLD."id"::pg_catalog.int8 END::text END;
     ql3_takes := (operation <> 'DELETE' AND ((NEW."status" OPERATOR(pg_catalog.=) 'running') AND CASE WHEN operation = 'INSERT' THEN false
                    ELSE (OLD."status" OPERATOR(pg_catalog.=) 'running') IS NOT TRUE
-                        OR ql3_queue_jobs.ql3_jobs_changed_columns(OLD, NEW) && '{"status"}'::text[] END) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+                        OR ql3_queue_jobs.ql3_jobs_changed_columns(OLD, NEW) && '{"status"}'::text[]
+                           AND ql3_me <> ALL (ql3_queue_jobs.ql3_jobs_job_takers(ql3_key)) END) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS TRUE;
-    SELECT f.xmin, f.cause, f.fenced_at, i.host, i.pid INTO fence
+    SELECT f.job_key, f.cause, f.fenced_at, i.host, i.pid INTO fence
       FROM ql3_queue_jobs.ql3_jobs_fences AS f LEFT JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = f.incarnation
-     WHERE f.incarnation = ql3_me AND (f.cause = 'presumption' OR f.fenced_at > now() - interval '7 days')
-       AND CASE WHEN ql3_takes THEN f.cause = 'presumption' ELSE f.job_key = ql3_key END
+     WHERE f.incarnation = ql3_me
+       AND CASE WHEN ql3_takes OR ql3_key IS NULL THEN f.ends_worker ELSE f.job_key = ql3_key END
      LIMIT 1;
     IF NOT FOUND THEN
+      -- Only a fence of release 1.4.0 lets its worker take the job again.
       DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE ql3_takes AND incarnation = ql3_me AND job_key = ql3_key;
       RETURN;
     END IF;
     -- River and Chancy enqueue a duplicate with an upsert that leaves the row as it is.
-    IF NOT ql3_takes AND (operation = 'UPDATE' AND OLD *= NEW OR operation = 'INSERT'
-         OR operation = 'DELETE' AND (OLD."status" OPERATOR(pg_catalog.=) 'running') IS NOT TRUE AND old_xmin <> fence.xmin) AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
+    IF operation = 'UPDATE' AND OLD *= NEW AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN
       RETURN;
     END IF;
@@ -1782,17 +1915,17 @@ BEGIN
   RAISE USING
     ERRCODE = 'QL002',
     MESSAGE = format('worker %s (host %s, wrapper PID %s) cannot %s job %s', left(ql3_me, 20),
-                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END, ql3_key),
+                     fence.host, fence.pid, CASE WHEN ql3_takes THEN 'take' ELSE 'change' END,
+                     coalesce(ql3_key, fence.job_key)),
     DETAIL = format('ql3 took %s from this worker at %s, because %s.',
                     CASE WHEN ql3_takes THEN 'a job' ELSE 'the job' END, date_trunc('second', fence.fenced_at),
                     CASE fence.cause WHEN 'presumption' THEN 'the worker was presumed dead'
                                      WHEN 'operator' THEN 'an operator requeued it'
                                      ELSE 'a probe reported the worker as dead' END),
-    HINT = CASE WHEN fence.cause = 'presumption' THEN 'Restart the worker.'
-                ELSE 'Discard the result of this run.' END;
+    HINT = 'Restart the worker, unless ql3 run stops it within seconds.';
 END $$;
 
--- For the writes that the trigger ql3_taken does not see. It has no SET clause; see record.sql.
+-- For the writes that no other trigger sees. It has no SET clause; see record.sql.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_fence() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
@@ -1801,8 +1934,7 @@ BEGIN
            pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
            '/', pg_catalog.current_setting('application_name'), '/'),
          pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
-      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(
-        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(TG_OP, OLD, NEW);
     END IF;
   RETURN NULL;
 EXCEPTION
@@ -1819,7 +1951,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_lock_records(wanted text[]) R
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms'
 SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  -- Procrastinate gets here for each job of a batch, and most jobs have no earlier record.
+  -- Most jobs have no earlier record.
   PERFORM FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = ANY (wanted::pg_catalog.int8[]);
   IF NOT FOUND THEN
     RETURN true;
@@ -1835,6 +1967,12 @@ BEGIN
   EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
     RAISE LOG 'ql3 cannot record the workers of %: %', '"public"."jobs"', SQLERRM;
     PERFORM set_config('ql3_preset.worker_0_progress', 'failed', true);
+    BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
     RETURN false;
   END;
 END $$;
@@ -1858,6 +1996,7 @@ BEGIN
       AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE')
       AND has_function_privilege(
             'ql3_queue_jobs.ql3_jobs_note_writer(text, text[], text, xid, xid, record, record)'::regprocedure, 'EXECUTE')
+      AND has_function_privilege('ql3_queue_jobs.ql3_jobs_is_only_rewritten(xid, xid, timestamptz)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('ql3_queue_jobs.ql3_jobs_note_own_ending(text)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('ql3_queue_jobs.ql3_jobs_starts_batch(oid, xid, text)'::regprocedure, 'EXECUTE')
       AND has_function_privilege('ql3_queue_jobs.ql3_jobs_record_batch(oid)'::regprocedure, 'EXECUTE')
@@ -1893,8 +2032,7 @@ BEGIN
            pg_catalog.pg_sequence_last_value('ql3_queue_jobs.ql3_jobs_fence_epoch'::pg_catalog.regclass),
            '/', pg_catalog.current_setting('application_name'), '/'),
          pg_catalog.concat(pg_catalog.current_setting('ql3_preset.worker_0_unfenced', true), '/')) THEN
-      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(
-        TG_OP, OLD, NEW, CASE WHEN TG_OP OPERATOR(pg_catalog.=) 'DELETE' THEN OLD.xmin END);
+      PERFORM ql3_queue_jobs.ql3_jobs_check_fence(TG_OP, OLD, NEW);
     END IF;
     IF ((NEW."status" OPERATOR(pg_catalog.=) 'running') AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL) IS NOT TRUE THEN
@@ -1919,6 +2057,12 @@ BEGIN
     END IF;
     progress := coalesce(pg_catalog.current_setting('ql3_preset.worker_0_progress', true), '');
     IF progress OPERATOR(pg_catalog.=) 'failed' THEN
+      BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
       RETURN NULL;
     END IF;
 
@@ -1953,6 +2097,7 @@ BEGIN
       job_keys := CASE WHEN '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
         AND 'ql3_queue_jobs.ql3_jobs_attempts'::pg_catalog.regclass IS NOT NULL THEN NULL::pg_catalog.text[] END;
       IF change OPERATOR(pg_catalog.=) 'inserted' AND NOT false THEN
+        PERFORM ql3_queue_jobs.ql3_jobs_note_inserter() WHERE pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%';
         writer := '';
       ELSIF change OPERATOR(pg_catalog.<>) 'written' AND (pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
          pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8) THEN
@@ -2050,6 +2195,12 @@ BEGIN
       RAISE LOG 'ql3 cannot record the workers of %.%: %', TG_TABLE_SCHEMA, TG_TABLE_NAME, SQLERRM;
       PERFORM pg_catalog.set_config('ql3_preset.worker_0_progress', 'failed', true);
     END IF;
+    BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
     RETURN NULL;
   END;
   IF (CASE WHEN change OPERATOR(pg_catalog.<>) 'written' THEN job_id::pg_catalog.text END) IS NOT NULL AND '"public"."jobs"'::pg_catalog.regclass IS NOT NULL
@@ -2131,7 +2282,7 @@ SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
   DELETE FROM ql3_queue_jobs.ql3_jobs_deaths;
   DELETE FROM ql3_queue_jobs.ql3_jobs_attempts;
-  DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE cause <> 'presumption';
+  DELETE FROM ql3_queue_jobs.ql3_jobs_fences WHERE NOT ends_worker;
   RETURN NULL;
 EXCEPTION WHEN OTHERS OR assert_failure THEN
   RAISE LOG 'ql3 cannot clear its records of %: %', TG_RELID::regclass, SQLERRM;
@@ -2148,7 +2299,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_counter_limits()
 RETURNS TABLE (counter name, step integer, rule text, condition text, columns name[])
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  IF true OR NOT true OR '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' THEN
+  IF true OR NOT true OR '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' THEN
     RETURN;
   END IF;
   RETURN QUERY
@@ -2312,7 +2463,7 @@ BEGIN
       ),
       (SELECT format('%I.%I is missing, or is not available to role %s', 'ql3_queue_jobs'::name, wanted,
                      jobs.owner::regrole)
-         FROM unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[]) AS wanted
+         FROM unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written}'::name[]) AS wanted
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
@@ -2325,7 +2476,7 @@ BEGIN
                                           AND has_table_privilege(relowner, oid, 'DELETE'))))
         LIMIT 1),
       (SELECT format('trigger %s on %s is missing or disabled', wanted, jobs.oid::regclass)
-         FROM unnest(ARRAY['ql3_truncated', CASE WHEN true THEN 'ql3_fence' END]::name[]) AS wanted
+         FROM unnest(ARRAY['ql3_truncated', CASE WHEN false THEN 'ql3_fence' END]::name[]) AS wanted
         WHERE wanted IS NOT NULL
           AND NOT EXISTS (SELECT FROM pg_trigger
                            WHERE tgrelid = jobs.oid AND tgname = wanted AND tgenabled IN ('O', 'A'))
@@ -2433,6 +2584,22 @@ BEGIN
   RETURN true;
 END $$;
 
+-- A restarter inside the wrapper, such as supervisord or a shell loop, hides the worker's death. A job
+-- from before its last replacement is child_missing: nothing shows which process had taken it.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
+  ADD COLUMN IF NOT EXISTS restarter   text,
+  ADD COLUMN IF NOT EXISTS replaced_at timestamptz;
+
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_restarter(tag text, its_name text, age_ms bigint)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations
+     SET restarter = left(its_name, 40), replaced_at = now() - age_ms * interval '1 ms',
+         children_at = CASE WHEN age_ms IS NULL THEN children_at ELSE statement_timestamp() END
+   WHERE id = tag || '/' || session_user::text AND role = session_user AND ended_at IS NULL;
+END $$;
+
 -- The state of a live wrapper's job, or NULL if nothing suggests that its process has ended.
 -- written_at is the last write to the job by that worker, which shows that it was not lost before.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_child_state(
@@ -2443,6 +2610,7 @@ BEGIN
     SELECT CASE WHEN job_pid = ANY (i.children) THEN NULL
                 WHEN e.ended_at >= written_at
                 THEN CASE WHEN e.is_session THEN 'child_missing' ELSE 'child_exited' END
+                WHEN written_at < i.replaced_at THEN 'child_missing'
                 -- A job that crashes its process at once ends it before the wrapper has seen it.
                 WHEN job_pid <> ALL (i.children) AND taken_at < i.children_at - interval '5 s'
                 THEN 'child_missing' END
@@ -2501,7 +2669,8 @@ SELECT a.id,
  CROSS JOIN LATERAL (SELECT j.xmin FROM "public"."jobs" AS j
                       WHERE j."id" OPERATOR(pg_catalog.=) a.id::pg_catalog.int8 AND CASE WHEN (j."status" OPERATOR(pg_catalog.=) 'running') THEN true ELSE false END
                      OFFSET 0) AS j (xmin)
- CROSS JOIN LATERAL (SELECT a.holders IS NOT NULL AND j.xmin = a.row_xmin,
+ CROSS JOIN LATERAL (SELECT a.holders IS NOT NULL AND (j.xmin = a.row_xmin
+                              OR ql3_queue_jobs.ql3_jobs_is_only_rewritten(j.xmin, a.row_xmin, a.written_at[1])),
                             CASE WHEN cardinality(a.holders) = 1 THEN 1
                                  ELSE ql3_queue_jobs.ql3_jobs_deciding_holder(a.holders, a.written_at) END
                     ) AS r (is_current, place)
@@ -2516,7 +2685,8 @@ SELECT a.id,
                             AND h.written_at <= i.incarnation_ended_at
                             OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
  CROSS JOIN LATERAL (SELECT CASE
-         WHEN NOT r.is_current THEN 'unseen'
+         WHEN NOT r.is_current
+         THEN CASE WHEN a.holders IS NOT NULL AND ql3_queue_jobs.ql3_jobs_is_rewritten(j.xmin) THEN 'rewritten' ELSE 'unseen' END
          WHEN h.holder = '' THEN a.cause
          WHEN s.is_dead IS NOT TRUE THEN CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]
               THEN ql3_queue_jobs.ql3_jobs_shared_doubt(a.taker, a.holders, a.edits, a.taken_at) END
@@ -3279,8 +3449,8 @@ SELECT *, CASE WHEN incarnation_state IN ('lapsed', 'presumed')
   FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
  WHERE (SELECT ql3_queue_jobs.ql3_jobs_intact(false));
 
--- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime and --restart-stalled. The
--- wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
+-- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime, --restart-stalled and the fence.
+-- The wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
 -- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
 ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations
@@ -3307,6 +3477,11 @@ ALTER TABLE ql3_queue_jobs.ql3_jobs_stops
   ADD COLUMN IF NOT EXISTS stalled_queue text,
   ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
   ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
+-- Nor has the stop of a worker that has already lost a job. It never expires. Without a fence it is
+-- cancelled from the start, and only tells "ql3 doctor" that the job may run twice.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_stops ADD COLUMN IF NOT EXISTS lost_job text COLLATE "C";
+UPDATE ql3_queue_jobs.ql3_jobs_stops SET outcome = 'cancelled'
+ WHERE NOT true AND lost_job IS NOT NULL AND accepted_at IS NULL AND outcome IS NULL;
 CREATE INDEX IF NOT EXISTS ql3_jobs_stops_incarnation ON ql3_queue_jobs.ql3_jobs_stops (incarnation);
 
 DROP TRIGGER IF EXISTS ql3_guard ON ql3_queue_jobs.ql3_jobs_stops;
@@ -3498,6 +3673,41 @@ BEGIN
    GROUP BY w.queue, w.jobs, w.due HAVING count(i.id) > 0;
 END $$;
 
+-- For "ql3 doctor": the queues in which every live worker that has served them is running a job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_busy_queues() RETURNS SETOF text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT t.name FROM ql3_queue_jobs.ql3_jobs_queue_takes AS t
+    JOIN ql3_queue_jobs.ql3_jobs_incarnation_states AS i ON i.incarnation = t.worker AND i.incarnation_state = 'running'
+   GROUP BY t.name HAVING bool_and((t.worker IN (SELECT ql3_queue_jobs.ql3_jobs_busy_workers())) IS TRUE);
+END $$;
+
+-- The open transactions that may be taking a job, or keeping workers from that. One that waits for its
+-- client and has locked no row does neither.
+--
+-- is_hung: its client has gone quiet in the middle of a fetch. Every library commits a take before it
+-- runs the job. A worker of --table that has written the row may be running the job in that transaction.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_lockers()
+RETURNS TABLE (locker text, client_name text, has_written boolean, is_hung boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT l.virtualtransaction, a.application_name, a.backend_xid IS NOT NULL,
+         (a.wait_event_type = 'Client' AND NULL::pg_catalog.interval IS NOT NULL
+          AND a.state_change < clock_timestamp() - least(NULL::pg_catalog.interval / 2, '1 min')
+          AND (l.mode = 'RowShareLock'
+               OR l.mode = 'RowExclusiveLock' AND '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'preset' <> 'table')) IS TRUE
+    FROM pg_locks AS l LEFT JOIN pg_stat_activity AS a ON a.pid = l.pid
+   WHERE l.mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+     AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
+     AND l.relation IN (SELECT '"public"."jobs"'::regclass UNION SELECT relid FROM pg_partition_tree('"public"."jobs"'))
+     -- What another role's session waits for is hidden.
+     AND (l.mode IN ('RowShareLock', 'RowExclusiveLock') AND a.backend_xid IS NULL
+          AND CASE WHEN a.state IS NULL THEN pg_blocking_pids(a.pid) = '{}'
+                   ELSE a.wait_event_type = 'Client' END) IS NOT TRUE;
+END $$;
+
 -- A supervisor's check. It reports one restart whose worker has ended, and says when to check again.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_time_stalls() RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -3512,11 +3722,9 @@ BEGIN
     -- update, can keep healthy workers from fetching.
     WITH seen AS (
       INSERT INTO ql3_queue_jobs.ql3_jobs_stalls AS s
-      SELECT *, ARRAY(SELECT DISTINCT virtualtransaction FROM pg_locks
-                       WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
-                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-                         AND relation IN (SELECT '"public"."jobs"'::regclass
-                                          UNION SELECT relid FROM pg_partition_tree('"public"."jobs"'))),
+      SELECT *, ARRAY(SELECT DISTINCT locker FROM ql3_queue_jobs.ql3_jobs_lockers()
+                       WHERE NOT (is_hung AND EXISTS (SELECT FROM unnest(suspects) AS suspect
+                                                       WHERE strpos(client_name, left(suspect, 20)) > 0))),
              began, began
         FROM ql3_queue_jobs.ql3_jobs_neglected()
           ON CONFLICT (queue) DO UPDATE
@@ -3569,10 +3777,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock
 DECLARE
   me constant text := tag || '/' || session_user::text;
 BEGIN
-  PERFORM FROM pg_stat_activity AS a
-   WHERE strpos(a.application_name, tag) > 0 AND a.backend_xid IS NOT NULL
-     AND EXISTS (SELECT FROM pg_locks WHERE pid = a.pid AND relation IN (
-                   SELECT '"public"."jobs"'::regclass UNION SELECT relid FROM pg_partition_tree('"public"."jobs"')));
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_lockers() WHERE strpos(client_name, tag) > 0 AND has_written AND NOT is_hung;
   RETURN CASE WHEN NOT FOUND AND me NOT IN (SELECT ql3_queue_jobs.ql3_jobs_busy_workers())
               THEN (SELECT 1000 * date_part('epoch', clock_timestamp() - max(taken_at))
                       FROM ql3_queue_jobs.ql3_jobs_queue_takes WHERE worker = me)
@@ -3614,6 +3819,63 @@ BEGIN
   END IF;
 END $$;
 
+-- The workers that have taken an attempt and may still be running it, or NULL. A pool whose child has
+-- ended with the job is not among them.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_late_workers(
+  judged_id text, judged_run text, judged_lost_at timestamptz)
+RETURNS text[] LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  attempt record;
+  takers text[];
+BEGIN
+  IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE released_at IS NULL) THEN
+    RETURN NULL;
+  END IF;
+  attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at);
+  IF attempt.listed IS NULL OR attempt.holder_state = 'child_exited' THEN
+    RETURN NULL;
+  END IF;
+  takers := ql3_queue_jobs.ql3_jobs_job_takers(judged_id);
+  RETURN (SELECT array_agg(id) FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = ANY (takers) AND released_at IS NULL);
+END $$;
+
+-- Stops those workers, and returns them. The grace period is short, because the fence may be failing
+-- a statement that all their jobs share, such as pgqueuer's heartbeat or River's batch of completions.
+-- A wrapper that was presumed dead kills its worker without a request.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_dismiss_takers(
+  judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb)
+RETURNS text[] LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  workers constant text[] := ql3_queue_jobs.ql3_jobs_late_workers(judged_id, judged_run, judged_lost_at);
+BEGIN
+  IF workers IS NULL OR evidence ->> 'ended' = 'presumed' THEN
+    RETURN workers;
+  END IF;
+  -- The process probe can see a child of Solid Queue's pool die before the wrapper reports that. No late
+  -- run is left then, and the rest of the pool is healthy.
+  IF evidence ?& '{host, pid, seen}' AND EXISTS (
+       SELECT FROM ql3_queue_jobs.ql3_jobs_incarnation_states WHERE incarnation = ALL (workers) AND incarnation_state = 'running') THEN
+    RETURN NULL;
+  END IF;
+  IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops WHERE incarnation = workers[1]) THEN
+    DELETE FROM ql3_queue_jobs.ql3_jobs_stops
+     WHERE request IN (SELECT request FROM ql3_queue_jobs.ql3_jobs_stops
+                        WHERE requested_at < now() - interval '30 days' FOR UPDATE SKIP LOCKED);
+  END IF;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_stops (incarnation, lost_job, grace, outcome)
+  SELECT id, judged_id, '5 seconds', CASE WHEN NOT true THEN 'cancelled' END
+    FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = ANY (workers) AND ended_at IS NULL;
+  RETURN workers;
+END $$;
+
+-- The wrapper asks this when its worker has exited, which pg-boss 10 and graphile-worker do on the fence.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_fenced(tag text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops
+                  WHERE incarnation = tag || '/' || session_user::text AND lost_job IS NOT NULL AND outcome IS NULL);
+END $$;
+
 -- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
 -- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
 --
@@ -3639,12 +3901,15 @@ BEGIN
   -- A request that was accepted is checked again if the wrapper never got the reply.
   FOR stop IN
     SELECT * FROM ql3_queue_jobs.ql3_jobs_stops
-     WHERE incarnation = me.id AND job_id IS NOT NULL AND outcome IS NULL
-       AND CASE WHEN accepted_at IS NULL THEN expires_at > clock_timestamp() ELSE NOT stopping END
+     WHERE incarnation = me.id AND coalesce(job_id, lost_job) IS NOT NULL AND outcome IS NULL
+       AND CASE WHEN accepted_at IS NULL THEN lost_job IS NOT NULL OR expires_at > clock_timestamp()
+                ELSE NOT stopping END
   LOOP
-    IF (ql3_queue_jobs.ql3_jobs_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
+    IF stop.lost_job IS NOT NULL
+       OR (ql3_queue_jobs.ql3_jobs_stop_attempt(stop.job_id, stop.run_id, stop.lost_at)).holder = me.id THEN
       UPDATE ql3_queue_jobs.ql3_jobs_stops SET accepted_at = clock_timestamp() WHERE request = stop.request;
-      RETURN QUERY SELECT stop.job_id, (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
+      RETURN QUERY SELECT coalesce(stop.job_id, stop.lost_job),
+                          (extract(epoch FROM stop.grace) * 1000)::bigint, stop.automatic;
     ELSE
       UPDATE ql3_queue_jobs.ql3_jobs_stops SET accepted_at = NULL, outcome = 'cancelled'
        WHERE request = stop.request;
@@ -3669,7 +3934,8 @@ END $$;
 -- named: a request names it, and the death counts as usual.
 -- repeated: it has overrun --max-runtime before. A job that always hangs would otherwise stop one
 -- worker for each of its attempts.
--- spared: its worker was stopped because of another job.
+-- spared: its worker was stopped because of another job, or has exited behind a fence. The jobs of a
+-- lost pod are requeued one by one, and the fence for the first must not spare the others.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_effect_on(
   worker text, judged_id text, judged_lost_at timestamptz)
 RETURNS text LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -3677,7 +3943,10 @@ BEGIN
   RETURN (SELECT CASE WHEN bool_or(named AND accepted AND is_last) THEN 'repeated'
                       WHEN bool_or(named AND accepted) THEN 'named'
                       WHEN bool_or(accepted) THEN 'spared'
-                      WHEN bool_or(named) THEN 'named' END
+                      WHEN bool_or(named) THEN 'named'
+                      WHEN bool_or(lost_job IS NOT NULL AND outcome IS NULL)
+                      THEN (SELECT 'spared' FROM ql3_queue_jobs.ql3_jobs_incarnations
+                             WHERE id = worker AND how = 'exited') END
             FROM ql3_queue_jobs.ql3_jobs_stops,
                  LATERAL (SELECT (job_id, lost_at) = (judged_id, judged_lost_at),
                                  accepted_at IS NOT NULL) AS stop (named, accepted)
@@ -3691,7 +3960,8 @@ RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   -- A stop precedes the verdict, so this holds for the rest of a batch.
   IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops AS s
-                   JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = s.incarnation) THEN
+                   JOIN ql3_queue_jobs.ql3_jobs_incarnations AS i ON i.id = s.incarnation
+                  WHERE s.lost_job IS NULL OR s.accepted_at IS NOT NULL OR i.how = 'exited') THEN
     PERFORM set_config('ql3_preset.worker_0_stops', 'none', true);
     RETURN NULL;
   END IF;
@@ -3720,7 +3990,7 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_overdue() RETURNS jsonb LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 DECLARE
-  max_runtime constant interval := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
+  max_runtime constant interval := ('{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'max_runtime_ms') || ' milliseconds';
   cutoff constant timestamptz := clock_timestamp() - max_runtime;
 BEGIN
   IF max_runtime IS NULL THEN
@@ -3754,6 +4024,20 @@ BEGIN
      ORDER BY job.started_at LIMIT 1000));
 END $$;
 
+-- A worker and its other jobs, for the operator who is about to stop it.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_plan(worker text, wanted_id text) RETURNS jsonb
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  others constant text[] := ARRAY(SELECT job.id::text FROM ql3_queue_jobs.ql3_jobs_source AS job
+                                   WHERE job.incarnation = worker AND job.id::text <> wanted_id
+                                   ORDER BY job.started_at, job.id);
+BEGIN
+  RETURN (SELECT jsonb_build_object('worker', id, 'host', host, 'pid', pid, 'other_jobs', others[:100],
+                                    'other_count', cardinality(others)) || jsonb_build_object('others_fail', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' OR NOT true,
+                          'others_lose_attempt', true)
+            FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = worker);
+END $$;
+
 -- Describes an attempt's worker and, unless this is a dry run, asks its wrapper to stop it.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_stop_request(
   wanted_id text, wanted_run text, wanted_lost_at timestamptz, grace_period interval,
@@ -3763,12 +4047,11 @@ SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS
 DECLARE
   attempt record;
   worker record;
-  others text[];
   result text;
   earlier record;
   is_repeated boolean;
   stop record;
-  reply jsonb;
+  reply jsonb := '{}';
 BEGIN
   IF (grace_period BETWEEN '0' AND '1 hour') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = 'the grace period must be between 0 and 1 hour';
@@ -3790,17 +4073,19 @@ BEGIN
        jsonb_build_object('id', wanted_id, 'run_id', wanted_run)) THEN
     result := 'stale';
   END IF;
+  -- The workers that a requeue without this request would fence and stop.
+  IF dry_run AND true THEN
+    SELECT jsonb_strip_nulls(jsonb_build_object('fenced', jsonb_agg(
+             ql3_queue_jobs.ql3_jobs_stop_plan(id, wanted_id) || jsonb_build_object('stoppable', stoppable))))
+      INTO reply
+      FROM unnest(ql3_queue_jobs.ql3_jobs_late_workers(wanted_id, wanted_run, wanted_lost_at)) AS late
+      JOIN ql3_queue_jobs.ql3_jobs_incarnations ON id = late AND ended_at IS NULL;
+  END IF;
   IF result IS NOT NULL THEN
-    RETURN jsonb_build_object('result', result);
+    RETURN reply || jsonb_build_object('result', result);
   END IF;
 
-  others := ARRAY(SELECT job.id::text FROM ql3_queue_jobs.ql3_jobs_source AS job
-                   WHERE job.incarnation = worker.id AND job.id::text <> wanted_id
-                   ORDER BY job.started_at, job.id);
-  reply := jsonb_build_object(
-    'result', 'eligible', 'worker', worker.id, 'host', worker.host, 'pid', worker.pid,
-    'other_jobs', others[:100], 'other_count', cardinality(others)) || jsonb_build_object('others_fail', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'on_death' = 'fail' OR NOT true,
-                          'others_lose_attempt', true);
+  reply := reply || '{"result": "eligible"}' || ql3_queue_jobs.ql3_jobs_stop_plan(worker.id, wanted_id);
   IF dry_run THEN
     RETURN reply;
   END IF;
@@ -4033,7 +4318,11 @@ BEGIN
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
   unused := set_config('ql3_transition.is_running', 'on', true);
   IF true AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
-    PERFORM ql3_queue_jobs.ql3_jobs_fence_attempt(judged_id, judged_run, judged_lost_at, job_key, evidence);
+    PERFORM ql3_queue_jobs.ql3_jobs_fence_attempt(
+      ql3_queue_jobs.ql3_jobs_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
+      coalesce(evidence, '{}'));
+  ELSIF evidence ? 'operator' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence);
   END IF;
   -- ql3 cannot give a spared job its attempt back, and no worker would take one that has none left.
   must_fail := true AND (death.failed OR is_last_attempt IS TRUE OR NOT true);
@@ -4055,6 +4344,8 @@ BEGIN
   ELSE
     UPDATE "public"."jobs" SET status = 'queued'
      WHERE "id" OPERATOR(pg_catalog.=) ql3_id::pg_catalog.int8 RETURNING * INTO job;
+  END IF;
+  IF NOT (must_fail AND true) THEN
     
   END IF;
   SET LOCAL search_path = pg_catalog, pg_temp;
@@ -4094,7 +4385,7 @@ BEGIN
     RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
   ELSIF current_setting('ql3_preset.worker_0_reported', true) IS DISTINCT FROM 'on' THEN
     PERFORM set_config('ql3_preset.worker_0_reported', 'on', true);
-    RAISE INFO 'kind %: requeued', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
+    RAISE INFO 'kind %: requeued', '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb ->> 'kind' USING ERRCODE = 'QL001';
   END IF;
   RETURN true;
 END $$;
@@ -4102,7 +4393,7 @@ END $$;
 -- The CLI reads the options from either comment.
 DO $$
 DECLARE
-  settings constant jsonb := '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":5,"table":"jobs","trust_pooler":false}'::jsonb || jsonb_build_object('schema', 'public'::name);
+  settings constant jsonb := '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":6,"table":"jobs","trust_pooler":false}'::jsonb || jsonb_build_object('schema', 'public'::name);
 BEGIN
   EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L',
                  'ql3_queue_jobs.ql3_jobs_requeue', settings);
@@ -4126,12 +4417,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -4236,12 +4527,12 @@ BEGIN
                    oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
               FROM pg_class
              WHERE relkind IN ('r', 'v', 'i', 'I')
-               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
+               AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(relname, 'ql3_jobs_replaced_'))
             UNION ALL
             SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                    coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
               FROM pg_proc
-             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_workers, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+             WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_attached_at, ql3_jobs_attempts, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_forget_deleted, ql3_jobs_has_stops, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_only_rewritten, ql3_jobs_is_rewritten, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_text, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_doubt, ql3_jobs_lock_records, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_neglected, ql3_jobs_note_inserter, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_records_are_plain, ql3_jobs_replicated, ql3_jobs_requeue, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_running_jobs, ql3_jobs_scan_is_cheap, ql3_jobs_sees_fences, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takes, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_take, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_running_job, ql3_jobs_sample_takes, ql3_jobs_tag_in, ql3_jobs_takeovers}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
            ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
       JOIN pg_namespace AS n ON n.oid = o.namespace
      CROSS JOIN LATERAL (
@@ -4443,7 +4734,7 @@ CREATE TRIGGER ql3_truncated AFTER TRUNCATE ON "public"."jobs"
   FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_truncated();
 DO $fence$
 BEGIN
-  IF true THEN
+  IF false THEN
     CREATE TRIGGER ql3_fence AFTER DELETE ON "public"."jobs" FOR EACH ROW WHEN (pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%') EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_fence();
 
   END IF;
@@ -4461,8 +4752,8 @@ BEGIN
     'ql3_queue_jobs.ql3_jobs_taken', attach, CASE WHEN stands_alone AND true THEN 'batches' ELSE '' END);
   EXECUTE format(
     'CREATE TRIGGER ql3_deleted AFTER DELETE ON %s FOR EACH ROW'
-    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%3$L)',
-    jobs, 'ql3_preset.worker_0_finishes', attach, 'ql3_queue_jobs.ql3_jobs_taken');
+    '  WHEN (current_setting(%L, true) IS DISTINCT FROM %L) EXECUTE FUNCTION %s(%L)',
+    jobs, 'ql3_preset.worker_0_skips_rows', 'on', 'ql3_queue_jobs.ql3_jobs_taken', attach);
   EXECUTE format(
     'CREATE TRIGGER ql3_deleting BEFORE DELETE ON %s FOR EACH STATEMENT EXECUTE FUNCTION %s(%L)',
     jobs, 'ql3_queue_jobs.ql3_jobs_deleting', attach);
@@ -4471,6 +4762,18 @@ BEGIN
   IF stands_alone AND NOT false THEN
     CREATE TRIGGER ql3_inserted AFTER INSERT ON "public"."jobs" REFERENCING NEW TABLE AS ql3_new_rows
       FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_inserted();
+  END IF;
+  IF stands_alone THEN
+    CREATE TRIGGER ql3_bypassed AFTER INSERT OR UPDATE ON "public"."jobs"
+      FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_bypassed();
+    ALTER TABLE "public"."jobs" ENABLE REPLICA TRIGGER ql3_bypassed;
+    -- A repair follows a time in which the triggers did not work.
+    BEGIN
+      PERFORM pg_catalog.setval(pg_catalog.to_regclass('ql3_queue_jobs.ql3_jobs_missed_at'), (1e6 OPERATOR(pg_catalog.*)
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()))::pg_catalog.int8);
+    EXCEPTION WHEN OTHERS THEN
+      NULL;
+    END;
   END IF;
 END $$;
 $preset$; END $run$;
