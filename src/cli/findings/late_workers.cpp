@@ -17,11 +17,13 @@ constexpr int first_revision_with_lost_jobs = 6;
 constexpr const char* lost_jobs_query = R"(
 SELECT lost_job AS job, i.id AS worker, outcome IS NULL AS has_stop,
        date_part('epoch', now() - requested_at) AS age,
-       date_part('epoch', now() - coalesce(accepted_at, requested_at + lease / 3) - grace) - 5 AS overdue_for,
+       date_part('epoch', now() - coalesce(accepted_at, requested_at + lease / 3) - grace) - 5
+         AS overdue_for,
        again.started_at < requested_at + interval '1 hour' AS runs_again
   FROM @home@.@prefix@_stops AS s
   JOIN @home@.@prefix@_incarnations AS i ON i.id = s.incarnation AND i.ended_at IS NULL
-  LEFT JOIN (SELECT id::text, started_at FROM @source@ OFFSET 0) AS again ON again.id = lost_job COLLATE "C"
+  LEFT JOIN (SELECT id::text, started_at FROM @source@ OFFSET 0) AS again
+    ON again.id = lost_job COLLATE "C"
  WHERE lost_job IS NOT NULL ORDER BY i.renewed_at DESC, requested_at LIMIT 1000)";
 
 // Planning the source is the larger part of that query.

@@ -26,15 +26,18 @@ SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT c.oid, n.nspname, c.relname, pg_get_userbyid(c.relowner),
        CASE WHEN n.nspname = 'public' THEN '' ELSE quote_ident(n.nspname) || '.' END
          || quote_ident(c.relname),
-       c.relname ~* 'job|task|queue|outbox|work|(^|_)runs?(_|$)|execution', a.attname, quote_ident(a.attname),
-       CASE WHEN t.typcategory IN ('S', 'E', 'N') AND plain ~ '(status|state|phase)(type)?$' THEN 'status'
+       c.relname ~* 'job|task|queue|outbox|work|(^|_)runs?(_|$)|execution',
+       a.attname, quote_ident(a.attname),
+       CASE WHEN t.typcategory IN ('S', 'E', 'N') AND plain ~ '(status|state|phase)(type)?$'
+              THEN 'status'
             WHEN t.typcategory = 'B' THEN 'flag' WHEN NOT a.attnotnull THEN plain END,
        to_json(ARRAY(
          SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid
          UNION ALL
          SELECT (regexp_matches(source, '''([^'']+)''', 'g'))[1]
            FROM (SELECT pg_get_constraintdef(oid) FROM pg_constraint
-                  WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey) OR contypid = t.oid
+                  WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)
+                     OR contypid = t.oid
                  UNION ALL SELECT pg_get_expr(indpred, c.oid) FROM pg_index WHERE indrelid = c.oid
                  UNION ALL SELECT pg_get_expr(adbin, c.oid) FROM pg_attrdef
                             WHERE adrelid = c.oid AND adnum = a.attnum) AS sources (source))),

@@ -57,7 +57,8 @@ findings AS (
       WHEN r.set > 0 THEN 'is set in running rows, and in no sampled waiting row'
       WHEN running_rows = 0 AND plain !~ '^(finished|completed|failed)at$|error|result'
            AND (NOT is_empty
-                OR plain ~ 'node|host|own|work|runner|agent|executor|server|instance|assign|lock|token|pid$|by$|^start')
+                OR plain ~ 'node|host|own|work|runner|agent|executor|server|instance'
+                OR plain ~ 'assign|lock|token|pid$|by$|^start')
         THEN 'may be set when a job is taken, because no sampled row is running' END
     WHEN running_rows > 0 AND usual.value IS NOT NULL
          AND (usual.value = ANY (in_running)) IS NOT TRUE
