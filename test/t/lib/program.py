@@ -97,7 +97,7 @@ class Stage(Throwaway):
 
     def judged(self, job):
         """Without the claims that ran out: nobody judged there."""
-        return self.ask("SELECT owner, disposition, result FROM ql3.judgements WHERE id = %s "
+        return self.ask("SELECT owner, disposition, result FROM ql3.judgements, generate_series(1, times) WHERE id = %s "
                         "AND result <> 'expired' ORDER BY judgement_id", job)
 
     def put_off_no_longer(self):
