@@ -1782,7 +1782,7 @@ CREATE VIEW ql3.dispatch_attempts WITH (security_barrier='true') AS
     d.claimed_at,
         CASE
             WHEN (d.state = 'released'::text) THEN 'released'::text
-            WHEN ((('succeeded'::text = d.writer_outcome) OR ('succeeded'::text = d.judged_outcome)) OR ('succeeded'::text = d.override_outcome)) THEN 'succeeded'::text
+            WHEN (('succeeded'::text = d.writer_outcome) OR ('succeeded'::text = d.judged_outcome) OR ('succeeded'::text = d.override_outcome)) THEN 'succeeded'::text
             WHEN (d.contradicted OR (EXISTS ( SELECT
                FROM ql3.dispatches other
               WHERE ((other.request_uid = d.request_uid) AND (other.item = d.item) AND (other.state <> 'released'::text) AND (other.attempt <> d.attempt))))) THEN 'conflict'::text

@@ -9,7 +9,9 @@ COMMENT ON FUNCTION ql3.ql3_dispatch_release IS
 CREATE VIEW ql3.dispatch_attempts WITH (security_barrier) AS
   SELECT d.attempt, d.request_uid, d.item, d.action, d.state, d.writer_outcome, d.detail, d.claimed_at,
          CASE WHEN d.state = 'released' THEN 'released'
-              WHEN 'succeeded' IN (d.writer_outcome, d.judged_outcome, d.override_outcome) THEN 'succeeded'
+              -- pg_upgrade would regroup an IN list, and the view would then differ from the contract.
+              WHEN 'succeeded' = d.writer_outcome OR 'succeeded' = d.judged_outcome
+                OR 'succeeded' = d.override_outcome THEN 'succeeded'
               WHEN d.contradicted OR EXISTS (
                 SELECT FROM ql3.dispatches AS other
                  WHERE other.request_uid = d.request_uid AND other.item = d.item AND other.state <> 'released'
