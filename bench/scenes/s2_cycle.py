@@ -77,9 +77,9 @@ def run(scene):
         settle_down(db.admin)
         ours, raw, kept = [], [], []
         for _ in range(scene.rounds):
-            before = db.admin.value("SELECT count(*) FROM ql3.judgements")
+            before = db.admin.value("SELECT coalesce(sum(times), 0) FROM ql3.judgements")
             load = pgbench.run(db, pgbench.cycle("job", delay="0"), **length, page=PAGE)
-            done = db.admin.value("SELECT count(*) FROM ql3.judgements") - before
+            done = db.admin.value("SELECT coalesce(sum(times), 0) FROM ql3.judgements") - before
             ours.append(load.rate * PAGE)
             scene.check(done == load.transactions * PAGE, "every claimed job has a history row",
                         f"{done} of {load.transactions * PAGE}")

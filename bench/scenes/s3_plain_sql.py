@@ -15,7 +15,7 @@ PAGE = 16
 
 
 def judged(db):
-    return db.admin.value("SELECT count(*) FROM ql3.judgements")
+    return db.admin.value("SELECT coalesce(sum(times), 0) FROM ql3.judgements")
 
 
 def settled(db):

@@ -20,7 +20,7 @@ def compare(scene, db, kind, label, pages):
     scene.add(ratio(label, four, one, (">=", 1.6), ("4 supervisors", "1 supervisor")))
     scene.check(pgbench.short_pages(db) == 0, f"{label}: every batch was full", db.admin.run("SELECT * FROM bench.short_pages LIMIT 5"))
     scene.check(pgbench.unsettled(db) == 0, f"{label}: every job was settled")
-    twice, judged = db.admin.run("SELECT count(*) - count(DISTINCT id), count(*) FROM ql3.judgements WHERE kind = %s", kind)[0]
+    twice, judged = db.admin.run("SELECT sum(times) - count(DISTINCT id), sum(times) FROM ql3.judgements WHERE kind = %s", kind)[0]
     scene.check(twice == 0, f"{label}: no job was claimed twice", twice)
     scene.check(judged == 2 * scene.rounds * pages * PAGE, f"{label}: every claimed job has a history row", judged)
 
