@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 6ea9357d935d740a
+-- Scripts: 94d0a244981fff6c
 
 CREATE SCHEMA ql3;
 
