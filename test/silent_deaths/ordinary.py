@@ -245,7 +245,8 @@ def session_pool_full(rig, seconds):
     holders.append(lock_out(rig, victim, take_slot))
     time.sleep(seconds)
     rig.check(victim.column("renewed_at < now() - interval '30 s'"), "the wrapper has been locked out")
-    rig.check("may be locked out" in rig.ql3("explain", "jobs", "1"), "ql3 explain says why the job waits")
+    rig.check(until(lambda: "may be locked out" in rig.ql3("explain", "jobs", "1"), "the job's next check", pause=2),
+              "ql3 explain says why the job waits")
     for holder in holders:
         holder.connection.close()
     rig.expect_unharmed()

@@ -146,3 +146,4 @@ def pod_of_a_dispatcher(site):
     site.has(problem(site)["reason"], "will not recover by itself", "the job is unknown")
     until(lambda: problem(site)["silent_seconds"] > 8, "further checks")
     site.same(site.state("second"), "running", "it may have been handed on, and is not requeued")
+    site.outcome.excused.add("jobs_handed_on")

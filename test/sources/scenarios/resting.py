@@ -4,7 +4,7 @@ from examined import JOBS, TABLE
 from presets.queues import QUEUES
 from suite import needs_trigger, only, scenario, until
 from watched import DEAD, PROBE
-from wrapped import Session, dsn_of, start_pooler
+from wrapped import start_pooler
 
 from scenarios.doctor import WAITING
 from scenarios.hosts import Cluster, in_pod
@@ -118,13 +118,13 @@ def rest_under_kubernetes(site):
 
 
 @scenario(only("river_no_trigger", because="the test needs one source that the watcher reads in every pass"), only_watch)
-def plans_behind_a_pooler(site):
+def plans_are_kept(site):
     count_calls(site)
-    pooler = start_pooler(site.server, add_host=True, user="app")
-    site.supervise("--interval", "200ms", QL3_DSN=f"host={pooler.host} port={pooler.port} user=app dbname={site.database}")
+    site.supervise("--interval", "200ms")
     victim = site.hold("victim", "lost")
     site.ok(await_calls(site, "intact", "intact_when_planned", 4), "the source is read without being planned")
-    Session(dsn_of(pooler, database="pgbouncer")).rows("RECONNECT")
-    site.ok(await_calls(site, "intact", "intact_when_planned", 4), "also after the pooler has replaced its sessions")
+    site.admin.rows("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                    " WHERE datname = current_database() AND application_name ~ '^ql3($| (?!run))'")
+    site.ok(await_calls(site, "intact", "intact_when_planned", 4), "also after the watcher has lost its sessions")
     victim.kill()
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "such a read finds a death")
