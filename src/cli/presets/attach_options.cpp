@@ -74,7 +74,7 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   add_sql_option(app, "--fail-when", "CONDITION", table.fail_when,
                  "true if the job has no attempt left, so that --fail applies");
   add_sql_option(app, "--then", "STATEMENT", table.then,
-                 "runs after a requeue, for example to wake workers; the row is \"job\"");
+                 "runs after --requeue, or without that after --fail; the row is \"job\"");
   add_sql_option(app, "--type", "EXPRESSION", table.type, "the job's type, for display");
   add_sql_option(app, "--pid", "COLUMN", table.pid,
                  "the PID of the process that runs the job, for a worker that forks");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <iterator>
 #include <optional>
 
 #include <fmt/format.h>
@@ -38,11 +39,16 @@ SELECT c.oid, n.nspname, c.relname, pg_get_userbyid(c.relowner),
            FROM (SELECT pg_get_constraintdef(oid) FROM pg_constraint
                   WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)
                      OR contypid = t.oid
-                 UNION ALL SELECT pg_get_expr(indpred, c.oid) FROM pg_index WHERE indrelid = c.oid
+                 UNION ALL SELECT pg_get_expr(indpred, c.oid) FROM pg_index
+                            WHERE indrelid = c.oid
+                              AND strpos(pg_get_expr(indpred, c.oid), a.attname) > 0
                  UNION ALL SELECT pg_get_expr(adbin, c.oid) FROM pg_attrdef
                             WHERE adrelid = c.oid AND adnum = a.attnum) AS sources (source))),
        (SELECT substring(pg_get_expr(adbin, c.oid) FROM '^''([^'']+)''') FROM pg_attrdef
-         WHERE adrelid = c.oid AND adnum = a.attnum)
+         WHERE adrelid = c.oid AND adnum = a.attnum),
+       t.typcategory = 'S' AND NOT EXISTS (
+         SELECT FROM pg_constraint WHERE contype IN ('c', 'f')
+            AND (conrelid = c.oid AND a.attnum = ANY (conkey) OR contypid = t.oid))
   FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
   JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
   JOIN pg_type AS t ON t.oid = a.atttypid,
@@ -62,6 +68,7 @@ struct StateColumn {
   std::string role;  // "status", "flag", or the plain name of a column that can be NULL
   std::vector<std::string> labels;
   std::string initial;  // its default
+  bool is_free_text = false;
 };
 
 struct Candidate {
@@ -86,6 +93,7 @@ struct Guess {
   bool has_labels = false;          // the table has the statuses of a queue, or of a log of runs
   bool fails = false;               // the assignments are those of --fail
   bool inserter_runs = false;
+  bool has_waiting_rows = false;
   std::vector<std::string> conditions;  // what the user must check, even if it is complete
 };
 
@@ -100,7 +108,7 @@ std::vector<Candidate> read_candidates(Connection& connection, std::string_view 
     }
     found.back().columns.push_back({text(6), text(7), text(8),
                                     nlohmann::json::parse(text(9)).get<std::vector<std::string>>(),
-                                    text(10)});
+                                    text(10), rows.boolean(row, 11)});
   }
   return found;
 }
@@ -135,57 +143,99 @@ std::string status_clause(const StateColumn& status, const std::vector<std::stri
   return fmt::format("{} = {}", status.sql, sql_literal(labels.front()));
 }
 
-// A log of runs has no waiting state. A column whose only known value is its default may allow any.
-std::string failure_clause(const StateColumn& status, const std::vector<std::string>& failed,
-                           bool knows_only_default, Guess& guess) {
-  if (!failed.empty()) return status_clause(status, {failed.front()}, "failed", guess);
-  if (!knows_only_default) return status_clause(status, {}, "failed", guess);
-  const bool is_lower = std::islower(static_cast<unsigned char>(status.initial.front())) != 0;
-  const std::string label = is_lower ? "failed" : "FAILED";
-  guess.conditions.push_back(fmt::format("check that the application knows the value '{}'", label));
-  return status_clause(status, {label}, "failed", guess);
+// What the values of a status column mean, the likeliest first.
+struct Meanings {
+  std::vector<std::string> running;
+  std::vector<std::string> waiting;
+  std::vector<std::string> failed;
+  std::vector<std::string> assumed;  // those of them that the table does not show
+  bool has_rows = false;
+};
+
+Meanings meanings_of(const StateColumn& status, std::vector<std::string> labels) {
+  Meanings values;
+  values.has_rows = !labels.empty();
+  labels.insert(labels.end(), status.labels.begin(), status.labels.end());
+  values.running =
+      labels_like(labels, {"running", "processing", "inprogress", "executing", "doing", "started",
+                           "picked", "working", "claimed", "locked", "taken"});
+  values.waiting = labels_like(labels, {"queued", "pending", "ready", "waiting", "available",
+                                        "todo", "enqueued", "new", "created", "scheduled"});
+  if (!values.has_rows && std::ranges::count(values.waiting, status.initial) > 0)
+    values.waiting = {status.initial};
+  values.failed =
+      labels_like(labels, {"crashed", "failed", "failure", "fail", "error", "errored", "aborted"});
+  if (!status.is_free_text) return values;
+
+  // Django and SQLAlchemy keep the choices of a text column in the application.
+  const bool is_upper =
+      !labels.empty() && std::ranges::none_of(labels.front(), [](unsigned char each) {
+        return std::islower(each) != 0;
+      });
+  const auto assume = [&](std::vector<std::string>& known, const char* label) {
+    if (known.empty()) known = {values.assumed.emplace_back(label)};
+  };
+  if (!values.has_rows) assume(values.running, is_upper ? "RUNNING" : "running");
+  if (values.waiting.empty() && !values.running.empty())
+    assume(values.failed, is_upper ? "FAILED" : "failed");
+  return values;
+}
+
+Guess guess_transition(const ConnectionOptions& database, const TableName& table,
+                       const StateColumn& status, const Meanings& values, bool fails) {
+  Guess guess;
+  guess.fails = fails;
+  guess.running = status_clause(status, values.running, "running", guess);
+  std::vector<std::string> targets = fails ? values.failed : values.waiting;
+  if (fails && targets.size() > 1) targets.resize(1);
+  guess.assignments = {status_clause(status, targets, fails ? "failed" : "waiting", guess)};
+  if (values.running.empty() || targets.empty()) return guess;
+
+  guess.has_labels = std::ranges::count(values.assumed, values.running.front()) == 0;
+  if (!values.assumed.empty()) {
+    guess.conditions.push_back(
+        fmt::format("check that the application uses '{}', which the table does not show",
+                    fmt::join(values.assumed, "' and '")));
+  }
+  const Restoration found = compare_rows(
+      database, table, {status.name, fails ? "" : targets.front(), values.running.front()});
+  std::ranges::copy(found.assignments, std::back_inserter(guess.assignments));
+  std::ranges::copy(found.doubts, std::back_inserter(guess.doubts));
+  std::ranges::copy(found.conditions, std::back_inserter(guess.conditions));
+  guess.has_waiting_rows = found.has_waiting_rows;
+  return guess;
 }
 
 Guess guess_from_status(const ConnectionOptions& database, const TableName& table,
                         const StateColumn& status) {
-  std::vector<std::string> labels = sampled_labels(database, table, status.name);
-  const bool has_rows = !labels.empty();
-  labels.insert(labels.end(), status.labels.begin(), status.labels.end());
-  const std::vector<std::string> running =
-      labels_like(labels, {"running", "processing", "inprogress", "executing", "doing", "started",
-                           "picked", "working", "claimed", "locked", "taken"});
-  std::vector<std::string> waiting =
-      labels_like(labels, {"queued", "pending", "ready", "waiting", "available", "todo", "enqueued",
-                           "new", "created", "scheduled"});
-  if (std::ranges::count(waiting, status.initial) > 0 && waiting.size() > 1 && !has_rows)
-    waiting = {status.initial};
-  const std::vector<std::string> failed =
-      labels_like(labels, {"crashed", "failed", "failure", "error", "errored", "aborted"});
-  Guess guess;
-  guess.running = status_clause(status, running, "running", guess);
-  guess.inserter_runs = std::ranges::count(running, status.initial) > 0;
-  guess.fails = guess.inserter_runs || (waiting.empty() && !running.empty() && !failed.empty());
-  guess.assignments = {
-      guess.fails
-          ? failure_clause(status, failed, guess.inserter_runs && status.labels.size() == 1, guess)
-          : status_clause(status, waiting, "waiting", guess)};
-  guess.has_labels = !running.empty() && (guess.fails || !waiting.empty());
-  if (!guess.has_labels) return guess;
-  if (guess.inserter_runs) {
-    guess.conditions.emplace_back(
+  const Meanings values = meanings_of(status, sampled_labels(database, table, status.name));
+  if (std::ranges::count(values.running, status.initial) > 0) {
+    Guess log = guess_transition(database, table, status, values, true);
+    log.inserter_runs = log.has_labels = true;
+    log.conditions.emplace_back(
         "keep --inserter-runs only if the process that inserts a row also executes it");
-  } else if (guess.fails) {
-    guess.conditions.emplace_back(
-        "no known value means waiting, so a dead worker's job is marked as failed");
-  } else if (!has_rows) {
-    guess.conditions.emplace_back(
+    return log;
+  }
+  Guess requeue = guess_transition(database, table, status, values, false);
+  if (!values.has_rows && !values.waiting.empty()) {
+    requeue.conditions.emplace_back(
         "there are no rows to compare, so check that a worker takes the row that --requeue leaves");
   }
-  const Restoration found = compare_rows(
-      database, table, {status.name, guess.fails ? "" : waiting.front(), running.front()});
-  for (const std::string& column : found.cleared) guess.assignments.push_back(column + " = NULL");
-  guess.doubts.insert(guess.doubts.end(), found.doubts.begin(), found.doubts.end());
-  return guess;
+  if (requeue.doubts.empty() || requeue.has_waiting_rows || values.running.empty() ||
+      values.failed.empty()) {
+    return requeue;
+  }
+  // Many applications have a waiting state but dispatch through Redis or HTTP, so that a requeued
+  // row would wait indefinitely. A failed one needs no worker.
+  Guess failure = guess_transition(database, table, status, values, true);
+  failure.conditions.push_back(fmt::format(
+      "{}, so a dead worker's job is marked as failed",
+      values.waiting.empty() ? "no known value means waiting"
+                             : "no waiting row shows what --requeue would have to reset"));
+  if (status.initial.empty())
+    failure.conditions.emplace_back(
+        "add --inserter-runs if a worker inserts its own row as running");
+  return failure;
 }
 
 // A finished job may keep its lock, and would then be requeued. So this guess is never complete.

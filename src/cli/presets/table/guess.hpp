@@ -10,7 +10,8 @@
 namespace ql3::cli::presets {
 
 // "ql3 COMMAND --table ... --running ... --requeue ...", if the table shows what a waiting row
-// looks like and the command restores all of it. Otherwise the evidence, followed by a template.
+// looks like and the command restores all of it. Without waiting rows, it may have --fail instead.
+// The conditions that the user must check precede it. After a doubt, it is only a template.
 std::string guess_command(const ConnectionOptions& database, const TableName& table,
                           std::string_view command);
 

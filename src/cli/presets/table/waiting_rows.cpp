@@ -13,8 +13,9 @@ namespace {
 
 constexpr auto sampling_limit = std::chrono::seconds(30);
 
-// For each column but the status and the key: whether to clear it, or the doubt that it raises. A
-// plain name is in lower case, without separators. Without a waiting row, the defaults show one.
+// For each column but the status and the key: its new value ("= ..."), or what speaks against the
+// guess. A plain name is in lower case, without separators. Without a waiting row, the defaults
+// show one.
 // In an empty table, only a column's name can raise a doubt. No value of a row leaves the server.
 constexpr const char* comparison_expression = R"(
 WITH labels (status, waiting, running) AS (SELECT {1}::text, {2}::text, {3}::text),
@@ -28,6 +29,7 @@ totals AS (SELECT count(*) FILTER (WHERE NOT is_running) AS waiting_rows,
                   NOT EXISTS (SELECT FROM @table@) AS is_empty FROM sample),
 columns AS (
   SELECT attnum, attname, attnotnull, translate(lower(attname), '_ ', '') AS plain, adbin,
+         atttypid::regtype AS type,
          substring(pg_get_expr(adbin, attrelid) FROM '^''?([^''(]*)(?:''::.*)?$') AS constant,
          ARRAY(SELECT job ->> attname FROM sample WHERE NOT is_running) AS in_waiting,
          ARRAY(SELECT job ->> attname FROM sample WHERE is_running) AS in_running
@@ -45,11 +47,15 @@ findings AS (
     WHEN waiting <> '' AND strpos(array_to_string(in_waiting, ' '), waiting) > 0
          OR strpos(array_to_string(in_running, ' '), running) > 0 THEN 'repeats the status'
     WHEN plain ~ '(status|state|phase)(id|name|type)?$' THEN 'may be a second status'
-    WHEN waiting = '' THEN NULL
+    WHEN waiting = '' THEN CASE
+      WHEN type = 'boolean'::regtype AND plain ~ '^(is)?(completed?|finished|done)$'
+        THEN 'may have to be set too'
+      WHEN type::text ~ '^timestamp' AND NOT attnotnull
+           AND plain ~ '^((finished|completed|ended|stopped)at|end(time|date))$' THEN '= now()' END
     WHEN plain ~ '^(is)?(locked|reserved|claimed|picked|started|taken|running|processing)'
          OR plain ~ '^(worker|lock|lease|claim)(id|name|token|owner|until|expiresat)?$|heartbeat'
       THEN CASE WHEN attnotnull OR adbin IS NOT NULL OR w.set > 0
-                THEN 'may be a lock, but a waiting row has a value in it' ELSE 'clear' END
+                THEN 'may be a lock, but a waiting row has a value in it' ELSE '= NULL' END
     WHEN plain ~ 'visib|lease|^vt$' THEN 'may hide a job until a time'
     WHEN plain ~ '^(num|n)?(attempts?|tries|retries|retrycount)$|version$'
       THEN 'may change at each attempt, and --fail-when may be needed'
@@ -62,21 +68,35 @@ findings AS (
         THEN 'may be set when a job is taken, because no sampled row is running' END
     WHEN running_rows > 0 AND usual.value IS NOT NULL
          AND (usual.value = ANY (in_running)) IS NOT TRUE
-      THEN 'differs between waiting and running rows' END AS finding
+      THEN 'differs between waiting and running rows' END AS finding,
+    CASE WHEN waiting = '' THEN type = 'boolean'::regtype OR plain ~ '.(status|state|phase)$'
+         ELSE is_empty AND plain ~ '^(num|n)?(attempts?|tries|retries|retrycount)$' END AS is_minor
     FROM columns, labels, totals,
          LATERAL (SELECT count(v), count(DISTINCT v), min(v) FROM unnest(in_waiting) AS v)
            AS w (set, kinds, least),
          LATERAL (SELECT count(v) FROM unnest(in_running) AS v) AS r (set),
          LATERAL (SELECT CASE WHEN waiting_rows = 0 AND constant !~ '^[A-Z_]+$' THEN constant
                               WHEN w.kinds = 1 AND (waiting_rows > 2 OR w.least = constant)
-                              THEN w.least END) AS usual (value))
+                              THEN w.least END) AS usual (value)
+  UNION ALL
+  SELECT DISTINCT NULL::smallint, 'table ' || conrelid::regclass,
+         'refers to it, and may hold state that needs --then', waiting = '' AND NOT has_same_enum
+    FROM pg_constraint, labels,
+         LATERAL (SELECT bool_or(a.attname ~* '(status|state|phase)$|^(lock|lease)'),
+                         bool_or(typtype = 'e' AND c.attname IS NOT NULL)
+                    FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = atttypid
+                    LEFT JOIN columns AS c ON c.attname = status AND c.type = atttypid
+                   WHERE attrelid = conrelid) AS other (has_state, has_same_enum)
+   WHERE confrelid = {4} AND conrelid <> confrelid
+     AND (waiting <> '' OR has_state OR has_same_enum OR conrelid::regclass::text ~* 'lock|lease')),
+texts AS (
+  SELECT name || ' ' || finding AS text, finding ~ '^=' AS is_assignment, is_minor
+    FROM findings WHERE finding IS NOT NULL ORDER BY attnum, name)
 SELECT json_build_object(
-  'cleared', ARRAY(SELECT name FROM findings WHERE finding = 'clear' ORDER BY attnum),
-  'doubts', ARRAY(SELECT name || ' ' || finding FROM findings WHERE finding <> 'clear'
-                   ORDER BY attnum)
-            || ARRAY(SELECT DISTINCT format('table %s refers to it, and may hold state too',
-                                            conrelid::regclass)
-                       FROM pg_constraint WHERE confrelid = {4} AND conrelid <> confrelid)))";
+  'assignments', ARRAY(SELECT text FROM texts WHERE is_assignment),
+  'doubts', ARRAY(SELECT text FROM texts WHERE NOT is_assignment AND NOT is_minor),
+  'conditions', ARRAY(SELECT text FROM texts WHERE NOT is_assignment AND is_minor),
+  'has_waiting_rows', (SELECT waiting_rows > 0 FROM totals)))";
 
 // Null if the table cannot be read.
 nlohmann::json read_as_owner(const ConnectionOptions& database, const TableName& table,
@@ -118,9 +138,10 @@ Restoration compare_rows(const ConnectionOptions& database, const TableName& tab
       database, table,
       fmt::format(comparison_expression, sql_identifier(status.column), sql_literal(status.column),
                   sql_literal(status.waiting), sql_literal(status.running), table.oid));
-  if (!found.is_object()) return {{}, {"its rows cannot be read"}};
-  return {found.at("cleared").get<std::vector<std::string>>(),
-          found.at("doubts").get<std::vector<std::string>>()};
+  if (!found.is_object()) return {{}, {"its rows cannot be read"}, {}};
+  const auto list = [&](const char* key) { return found.at(key).get<std::vector<std::string>>(); };
+  return {list("assignments"), list("doubts"), list("conditions"),
+          found.at("has_waiting_rows").get<bool>()};
 }
 
 }  // namespace ql3::cli::presets

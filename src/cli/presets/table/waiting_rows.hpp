@@ -15,8 +15,10 @@ struct StatusLabels {
 };
 
 struct Restoration {
-  std::vector<std::string> cleared;  // the columns to set to NULL, as SQL
-  std::vector<std::string> doubts;   // why that and the status may not make a row wait again
+  std::vector<std::string> assignments;  // beside that of the status, as SQL
+  std::vector<std::string> doubts;       // why they may not make a row wait again, or close it
+  std::vector<std::string> conditions;   // what the user should check although they probably do
+  bool has_waiting_rows = false;
 };
 
 // The distinct values of a column in the table's first rows. Empty if the table cannot be read.
