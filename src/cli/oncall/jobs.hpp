@@ -83,7 +83,7 @@ std::string requeue(Connection& connection, const Job& job, const std::string& r
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);
 
-// The probe's reason, unless that would blame a lost tag and the source knows better.
+// The probe's reason, unless the source knows better why the job has no worker.
 std::string cause_of(const Job& job);
 
 }  // namespace ql3::cli::oncall

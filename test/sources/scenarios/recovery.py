@@ -74,6 +74,6 @@ def tag_is_dropped(site):
     site.add("lost")
     worker = site.start(PROGRAM, "run", "--no-freeze", "--", *site.source.worker(1), WORKER="untagged")
     site.await_start("untagged", "lost")
-    until(lambda: "some drivers drop" in site.ql3("status"), "the reason in ql3 status")
+    until(lambda: any(each["check"] == "tag_overridden" for each in site.json("status")["attention"]), "the cause in ql3 status")
     site.ok("start it with" not in site.ql3("status"), "ql3 status names the tag, and does not advise the wrapper that is in use")
     site.ok(worker.expect("pass --tag-url"), "the wrapper names the remedy")

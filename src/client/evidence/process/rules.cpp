@@ -300,9 +300,8 @@ std::optional<ProbeAnswer> process_out_of_scope(const Worker& worker, const Host
   const bool local = stated || may_be_same_host(normalized_host(worker.host), host.here.host);
   if (worker.host.empty() || worker.pid <= 0 || !worker.started_at) {
     ProbeAnswer answer = unverifiable_worker(
-        "the job has no recorded worker process: name the worker HOST:PID, or let its connection "
-        "carry the tag of ql3 run, which some drivers drop "
-        "(docs/1-start/stuck-jobs.md)");
+        "the job has no recorded worker process: its worker had neither the tag of ql3 run nor a "
+        "name HOST:PID; ql3 doctor checks the workers (docs/1-start/stuck-jobs.md)");
     if (!local) answer.host = worker.host;
     return answer;
   }
