@@ -4,6 +4,8 @@
 #include <cctype>
 #include <string_view>
 
+#include "client/database/failure_words.hpp"
+
 namespace ql3::cli {
 
 namespace {
@@ -45,7 +47,7 @@ std::string hint_for(const StoreError& error) {
   if (!server.hint.empty()) return server.hint;
   switch (error.code()) {
     case StoreCode::unreachable:
-      if (std::string_view(error.what()).find("certificate") != std::string_view::npos) {
+      if (error.word() == failure_word::certificate) {
         return "openssl s_client -starttls postgres -connect HOST:PORT shows the certificate; in "
                "--dsn, sslrootcert names the CA file, and sslmode sets what is verified.";
       }

@@ -48,6 +48,7 @@ class QL3_API StoreError : public std::exception {
  public:
   // For what the client finds out itself; `phrase` is fixed text.
   StoreError(StoreCode code, std::string_view phrase);
+  StoreError(StoreCode code, std::string_view phrase, std::string_view word);
   // For an error the server reported. `word` is what ql3 names its own state with, empty in all
   // other errors: a 25006 without it is somebody else's, and says nothing about this server.
   StoreError(std::string_view sqlstate, ServerText text, std::string_view word = {});
@@ -60,7 +61,8 @@ class QL3_API StoreError : public std::exception {
   // The statement may have been done although no answer came.
   bool in_doubt() const noexcept { return code_ == StoreCode::lost_reply; }
   const ServerText& server() const noexcept { return server_; }
-  // paused, no_transition, read_only: the state that ql3 itself refuses for.
+  // paused, no_transition, read_only: the state that ql3 itself refuses for. Without a SQLSTATE,
+  // the cause if it is known: timeout, credentials, host_rule or certificate.
   const std::string& word() const noexcept { return word_; }
   const char* what() const noexcept override { return what_.c_str(); }
 

@@ -1,6 +1,8 @@
-// The findings about workers and waiting jobs, from plain facts.
+// The findings about workers, jobs and dispatches, from plain facts.
 #include <gtest/gtest.h>
 
+#include "cli/findings/dispatches.hpp"
+#include "cli/findings/jobs.hpp"
 #include "cli/findings/late_workers.hpp"
 #include "cli/findings/output.hpp"
 #include "cli/findings/waiting.hpp"
@@ -97,6 +99,83 @@ TEST_F(WorkerFindings, LostHostIsLateOnlyIfItsSessionIsUsed) {
   EXPECT_EQ(late(LostJob::Fence::with_stop, 5, true), CheckNames{});
   sessions.front().idle_for = 1;
   EXPECT_EQ(late(LostJob::Fence::with_stop, 5, true), CheckNames{"fail fenced_worker"});
+}
+
+// That worker has one job, and its wrapper has been silent for 30 s.
+class JobFindings : public WorkerFindings {
+ protected:
+  JobFindings() {
+    counts.supervised = true;
+    counts.groups = {{"unknown", {tag, "web", true}, "it is silent", 1, "17", 0, 30}};
+    group().worker.facts.incarnation = tag;
+  }
+
+  oncall::JobGroup& group() { return counts.groups.front(); }
+  std::vector<Finding> jobs() const {
+    return examine_job_groups({queue.kind, counts, &queue, sessions, {}});
+  }
+
+  oncall::KindCounts counts;
+};
+
+TEST_F(JobFindings, RecoveryIsOverdueAfterThePromisedTime) {
+  Silence& silence = group().worker.facts.silence;
+  silence.awaits = Silence::Awaits::presumption;
+  silence.after = std::chrono::seconds(60);
+  EXPECT_EQ(check_names(jobs()), CheckNames{"warn recovering"});
+  group().silent_for = 90;
+  EXPECT_EQ(check_names(jobs()), CheckNames{"fail recovery_overdue"});
+  group().state = "alive";
+  EXPECT_EQ(check_names(jobs()), CheckNames{});
+}
+
+TEST_F(JobFindings, NoRequeueIsAdvisedWhileASessionIsUsed) {
+  group().worker.facts.silence.awaits = Silence::Awaits::operator_action;
+  EXPECT_EQ(check_names(jobs()), CheckNames{"fail unprotected_jobs"});
+  EXPECT_TRUE(jobs().at(0).remedy.has_value());
+  sessions.front().idle_for = 1;
+  EXPECT_FALSE(jobs().at(0).remedy.has_value());
+}
+
+CheckNames dispatch_checks(const DispatchFacts& facts, bool has_queue) {
+  Report report;
+  if (has_queue) {
+    report.kinds = {"mail"};
+  } else {
+    report.findings = {failure("no_queue", "")};
+  }
+  examine_dispatches(facts, report);
+  return check_names(report.findings);
+}
+
+TEST(DispatchFindings, OnlyVisibleDispatchesReplaceAQueue) {
+  DispatchFacts facts;
+  EXPECT_EQ(dispatch_checks(facts, false), (CheckNames{"fail no_queue", "fail unreadable"}));
+  facts.is_visible = true;
+  EXPECT_EQ(dispatch_checks(facts, false), CheckNames{"fail no_queue"});
+  facts.is_in_use = true;
+  EXPECT_EQ(dispatch_checks(facts, false), CheckNames{"ok dispatch_only"});
+}
+
+TEST(DispatchFindings, FailoverOfAQueueOnlyWarns) {
+  DispatchFacts facts;
+  facts.is_visible = true;
+  facts.halt_reason = "promoted";
+  EXPECT_EQ(dispatch_checks(facts, true), CheckNames{"warn halted"});
+  facts.is_halted_by_operator = true;
+  EXPECT_EQ(dispatch_checks(facts, true), CheckNames{"fail halted"});
+}
+
+TEST(DispatchFindings, ReleaseIsAdvisedOnlyAfterTheCallerHasReported) {
+  for (const std::string cause : {"unclear", "silent", "conflict", "abandoned"}) {
+    DispatchFacts facts;
+    facts.is_visible = facts.is_in_use = true;
+    facts.undecided = {{{"attempt", 20, "key", "mail"}, cause, "unknown", "", false, "", ""}};
+    Report report;
+    examine_dispatches(facts, report);
+    const std::string fix = report.findings.at(0).full_fix("");
+    EXPECT_EQ(fix.find("release-dispatch") != std::string::npos, cause == "unclear") << fix;
+  }
 }
 
 TEST(WaitingFindings, BusyWorkersAreABacklog) {

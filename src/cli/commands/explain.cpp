@@ -14,8 +14,8 @@
 #include "cli/oncall/unmirrored.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
-#include "client/evidence/incarnation/evidence.hpp"
 #include "client/store_error.hpp"
+#include "cli/compat/messages.hpp"
 
 namespace ql3::cli {
 
@@ -66,8 +66,7 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
     briefing.evidence.emplace_back("queue", own);
   // After a presumption, the earlier attempt may still be running. A shutdown explains a restart.
   if (const auto last = oncall::last_recovery(connection, job->kind, job->id);
-      last &&
-      (!presumption_rule(*last).empty() || last->find("was shut down") != std::string::npos)) {
+      last && (!compat::presumption_rule(*last).empty() || compat::note_means_shutdown(*last))) {
     briefing.evidence.emplace_back("requeued", *last);
   }
   if (job->state != "alive" && !job->advice.empty())
@@ -134,7 +133,7 @@ void print_explain_details(const std::vector<oncall::Row>& rows, bool with_sql) 
 void print_obstacles(const std::vector<oncall::Row>& rows) {
   for (const oncall::Row& row : rows) {
     const std::string text = row[1];
-    if (text.find("its kind is paused") != std::string::npos || (row[0] == "halted" && row.has(2)))
+    if (compat::explains_a_pause(text) || (row[0] == "halted" && row.has(2)))
       fmt::print("\n{}\n", printable(text));
   }
   fmt::print("\nFor its history and ql3's internal state, add --verbose.\n");

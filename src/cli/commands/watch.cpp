@@ -158,8 +158,7 @@ FoundQueues find_queues(const WatchOptions& options) {
 // Whether the deployment may still be starting the database or running the queue's migrations.
 bool may_appear_later(const StoreError& error) {
   return (error.retryable() && !is_login_rejection(error)) ||
-         error.code() == StoreCode::not_ready ||
-         error.server().message.starts_with("found no queue");
+         error.code() == StoreCode::not_ready || error.word() == no_queue_word;
 }
 
 // Has no sources after a signal.

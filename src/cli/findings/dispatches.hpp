@@ -1,12 +1,13 @@
 // Halts, undecided dispatches by action and cause, and callers that omit the permit.
 #pragma once
 
+#include "cli/findings/dispatch_facts.hpp"
 #include "cli/findings/finding.hpp"
 
 namespace ql3::cli::findings {
 
 // Call it after the queues were examined: a database that uses dispatch needs none, so this
-// withdraws that finding. Throws StoreError.
-void examine_dispatches(Connection& control, Report& report);
+// withdraws that finding.
+void examine_dispatches(const DispatchFacts& facts, Report& report);
 
 }  // namespace ql3::cli::findings

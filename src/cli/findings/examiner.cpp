@@ -76,7 +76,7 @@ class Examination {
           error.code() == StoreCode::denied || std::ranges::any_of(counts_, is_reported);
     }
     for (const auto& [kind, counts] : counts_) examine_kind(kind, *counts);
-    if (control_ != nullptr) examine_dispatches(*control_, report_);
+    if (control_ != nullptr) examine_dispatches(read_dispatch_facts(*control_), report_);
     std::ranges::stable_sort(report_.findings, {}, [](const Finding& each) {
       const bool is_listed = !each.id.empty();
       return std::tuple(is_listed, is_listed && each.kind == "dispatch", -each.count);
@@ -349,7 +349,8 @@ class Examination {
         examine_running_option(reader, queue);
         add_all(examine_late_workers(fleets_.back(), read_lost_jobs(reader, queue), sessions_));
         add_all(examine_deploys(reader, queue));
-        add_all(examine_timeouts(reader, queue, fleets_.back().fleet, sessions_));
+        add_all(examine_timeouts(queue, read_timed_jobs(reader, queue), fleets_.back().fleet,
+                                 sessions_));
       });
       if (!sees_workers) return;
     }

@@ -175,10 +175,9 @@ void add_example(Finding& finding, JobSource& source) {
 
 }  // namespace
 
-std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source) {
-  const auto& [kind, counts, workers, sessions, max_age] = given;
+std::vector<Finding> examine_job_groups(const JobExamination& given) {
   std::map<std::array<std::string, 3>, HostJobs> hosts;
-  for (const JobGroup& group : counts.groups) {
+  for (const JobGroup& group : given.counts.groups) {
     if (!HostJobs::is_suspect(group, given)) continue;
     const std::string host = group.state == "parked" ? "" : group.worker.host;
     hosts[{group.state, host, host.empty() ? group.reason : ""}].groups.push_back(&group);
@@ -187,6 +186,12 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
   found.reserve(hosts.size());
   for (const auto& entry : hosts) found.push_back(entry.second.examine(given));
   std::ranges::stable_sort(found, std::ranges::greater(), &Finding::count);
+  return found;
+}
+
+std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source) {
+  const auto& [kind, counts, workers, sessions, max_age] = given;
+  std::vector<Finding> found = examine_job_groups(given);
   // Each takes a lookup.
   constexpr std::size_t examples_max = 6;
   for (std::size_t at = 0; at < std::min(found.size(), examples_max); ++at) {

@@ -14,7 +14,10 @@ struct JobExamination {
   oncall::Seconds max_age;
 };
 
-// Throws StoreError.
+// One finding for the suspect jobs of each host, the largest first.
+std::vector<Finding> examine_job_groups(const JobExamination& given);
+
+// Adds examples to those, and looks for long jobs and crash loops. Throws StoreError.
 std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source);
 
 }  // namespace ql3::cli::findings

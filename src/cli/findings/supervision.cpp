@@ -9,6 +9,7 @@
 #include "cli/presets/registration.hpp"
 #include "client/store_error.hpp"
 #include "client/worker/names.hpp"
+#include "cli/compat/messages.hpp"
 
 namespace ql3::cli::findings {
 
@@ -22,7 +23,7 @@ void add_verdict(Supervision& supervision, const std::string& identity, const st
                  const std::string& reason) {
   supervision.verdicts.push_back(
       {oncall::label_worker(identity), state == "alive" || state == "dead"});
-  supervision.has_pod_probe |= reason.starts_with("pod ");
+  supervision.has_pod_probe |= compat::reason_is_from_pod(reason);
 }
 
 void read_supervisors(Connection& connection, std::map<std::string, Supervision>& kinds) {

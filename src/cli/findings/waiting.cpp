@@ -114,8 +114,7 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
   return found;
 }
 
-std::vector<Finding> examine_timeouts(inspect::QueueReader& reader, const presets::Queue& queue,
-                                      const Fleet& fleet, std::span<const Session> sessions) {
+std::vector<TimedJob> read_timed_jobs(inspect::QueueReader& reader, const presets::Queue& queue) {
   const std::string timeouts = inspect::QueueReader::section(queue, "timeouts");
   if (timeouts.empty()) return {};
   // The warning comes when four fifths of the time have passed.
@@ -125,16 +124,25 @@ std::vector<Finding> examine_timeouts(inspect::QueueReader& reader, const preset
       " WHERE restarted_at IS NOT NULL OR started_at + timeout * 0.8 < now()"
       " ORDER BY started_at + timeout, id LIMIT 1000",
       inspect::seconds_since("restarted_at"), timeouts);
+  std::vector<TimedJob> jobs;
+  for (const nlohmann::json& row : reader.rows(queue, query)) {
+    TimedJob& job = jobs.emplace_back();
+    job.id = inspect::text_of(row, "id");
+    if (row.at("restarted").is_number()) job.restart_age = row.at("restarted").get<double>();
+    job.time_left = inspect::number_of(row, "time_left");
+  }
+  return jobs;
+}
+
+std::vector<Finding> examine_timeouts(const presets::Queue& queue, std::span<const TimedJob> jobs,
+                                      const Fleet& fleet, std::span<const Session> sessions) {
+  if (jobs.empty()) return {};
   std::string fix = inspect::QueueReader::section(queue, "timeout_fix");
   fix.resize(std::min(fix.size(), fix.find('\n')));
   std::vector<Finding> found;
-  for (const nlohmann::json& row : reader.rows(queue, query)) {
-    const nlohmann::json& restarted = row.at("restarted");
-    const oncall::Seconds left = inspect::number_of(row, "time_left");
-    const bool is_twice =
-        restarted.is_number() && has_older_worker(fleet, sessions, restarted.get<double>());
-    if (!is_twice && (restarted.is_number() || !left)) continue;
-    const std::string id = inspect::text_of(row, "id");
+  for (const auto& [id, restart_age, left] : jobs) {
+    const bool is_twice = restart_age && has_older_worker(fleet, sessions, restart_age.value_or(0));
+    if (!is_twice && (restart_age || !left)) continue;
     const Finding finding = is_twice
                                 ? second_run_of(queue, id, fix)
                                 : warning("timeout_near",

@@ -10,7 +10,6 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/unmirrored.hpp"
-#include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3::cli::oncall {
@@ -120,8 +119,8 @@ std::string summary_of(const Job& job) {
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "ql3 skips it until an operator releases or requeues it"}};
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
-  const bool only_wrapper = job.state == "alive" && job.reason.starts_with("ql3 run ");
-  if (job.state == "dead" && !presumption_rule(job.reason).empty()) {
+  const bool only_wrapper = job.state == "alive" && compat::reason_is_from_wrapper(job.reason);
+  if (job.state == "dead" && !compat::presumption_rule(job.reason).empty()) {
     return fmt::format(
         "Job {} is presumed dead: its worker has gone silent, and the job has not been requeued "
         "yet. It has run for {}.",

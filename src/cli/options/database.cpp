@@ -13,6 +13,7 @@
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
+#include "client/database/failure_words.hpp"
 
 namespace ql3::cli {
 
@@ -71,7 +72,7 @@ std::string default_connection_failure() {
   try {
     Connection(options).query("SELECT 1", {}, act_limit);
   } catch (const StoreError& error) {
-    const bool is_slow = std::string_view(error.what()).ends_with("took too long");
+    const bool is_slow = error.word() == failure_word::timeout;
     if (error.code() == StoreCode::unreachable && !is_slow) return error.what();
   }
   return {};

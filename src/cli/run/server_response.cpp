@@ -1,23 +1,15 @@
 #include "cli/run/server_response.hpp"
 
-#include <algorithm>
-#include <initializer_list>
 #include <memory>
 
 #include <libpq-fe.h>
 
 #include "client/input/connection_string.hpp"
+#include "client/database/failure_words.hpp"
 
 namespace ql3::cli::wrapper {
 
 namespace {
-
-// libpq has no SQLSTATE for a failed connection; these are the phrases of open_libpq().
-bool failure_mentions(const StoreError& error, std::initializer_list<std::string_view> phrases) {
-  const std::string_view message = error.what();
-  return std::ranges::any_of(
-      phrases, [&](std::string_view phrase) { return message.find(phrase) != message.npos; });
-}
 
 // True also if the server rejects the login. A pooler responds without a free server connection.
 bool responds_to_ping(const ConnectionOptions& database) {
@@ -47,9 +39,8 @@ bool is_read_only_failure(const StoreError& error) {
 }
 
 bool is_rejected_login(const StoreError& error) {
-  return error.code() == StoreCode::unreachable &&
-         failure_mentions(
-             error, {"authentication", "password", "pg_hba.conf", "may not log in", "certificate"});
+  return error.word() == failure_word::credentials || error.word() == failure_word::host_rule ||
+         error.word() == failure_word::certificate;
 }
 
 bool is_connection_failure(const StoreError& error) {
@@ -70,8 +61,7 @@ std::string remedy_unless_outage(const StoreError& error, const ConnectionOption
   constexpr const char* go_direct =
       "if a pool is full, give ql3 run a direct connection with --dsn or QL3_DSN";
   // PgBouncer reports its own errors in class 08. With auth_query, even a login waits for the pool.
-  if (is_pooled && (error.sqlstate().starts_with("08") ||
-                    failure_mentions(error, {"took too long", "timed out"}))) {
+  if (is_pooled && (error.sqlstate().starts_with("08") || error.word() == failure_word::timeout)) {
     return go_direct;
   }
   if (!error.sqlstate().empty())

@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/job_type.hpp"
-#include "client/evidence/incarnation/evidence.hpp"
 #include "client/worker/worker.hpp"
 #include "core/names.hpp"
+#include "cli/compat/messages.hpp"
 
 namespace ql3::cli {
 
@@ -49,8 +49,8 @@ std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
       return fmt::format("{}{} exited with status {}", worker, shutdown,
                          evidence["exit_status"].dump());
     }
-    if (!presumption_rule(report.note).empty()) {
-      return worker + report.note.substr(report.note.find(" is presumed dead"));
+    if (const std::string_view clause = compat::presumption_clause(report.note); !clause.empty()) {
+      return fmt::format("{} {}", worker, clause);
     }
     return fmt::format("{} is gone{}", worker, probe_reason(report));
   }

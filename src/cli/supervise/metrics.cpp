@@ -13,7 +13,7 @@
 
 #include "cli/log.hpp"
 #include "cli/supervise/job_metrics.hpp"
-#include "client/evidence/incarnation/evidence.hpp"
+#include "cli/compat/messages.hpp"
 
 namespace ql3::cli {
 
@@ -96,7 +96,7 @@ void Metrics::count(int cell, const PassReport& report) {
     if (!one.verdict.empty()) {
       to.verdicts.Add({{"cell", number}, {"kind", one.kind}, {"verdict", one.verdict}}).Increment();
     }
-    const std::string rule(presumption_rule(one.note));
+    const std::string rule(compat::presumption_rule(one.note));
     if (one.end == TargetEnd::concluded && !rule.empty()) {
       to.presumed.Add({{"cell", number}, {"kind", one.kind}, {"rule", rule}}).Increment();
     }

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/output.hpp"
-#include "client/evidence/incarnation/evidence.hpp"
+#include "cli/compat/messages.hpp"
 
 namespace ql3::cli {
 
@@ -62,7 +62,7 @@ std::string pass_json(int cell, int pass, const std::string& owner, const PassRe
                                {"outcome", to_text(target.end)},
                                {"listed", target.listed},
                                {"note", target.note}});
-    if (const std::string_view rule = presumption_rule(target.note); !rule.empty()) {
+    if (const std::string_view rule = compat::presumption_rule(target.note); !rule.empty()) {
       json["targets"].back()["presumed"] = rule;
     }
   }

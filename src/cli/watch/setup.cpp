@@ -315,7 +315,8 @@ class SourceSetup {
     if (!refusal_.empty()) {
       throw StoreError("55000",
                        {fmt::format("found no queue that this role may watch in {}", place),
-                        fmt::format("To watch {}.", refusal_), ""});
+                        fmt::format("To watch {}.", refusal_), ""},
+                       no_queue_word);
     }
     std::vector<std::string> tables;
     for (const std::string& name : presets::preset_names()) {
@@ -335,7 +336,8 @@ class SourceSetup {
                                 : fmt::format("found no queue of kind {} in {}",
                                               fmt::join(request_.kinds, ", "), place),
          fmt::format("Looked in every schema for these tables: {}.", fmt::join(tables, ", ")),
-         hint});
+         hint},
+        no_queue_word);
   }
 
   const SetupRequest& request_;

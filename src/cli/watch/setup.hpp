@@ -10,6 +10,9 @@
 
 namespace ql3::cli::watch {
 
+// StoreError::word() if the database has no queue that the request can watch.
+inline constexpr const char* no_queue_word = "no_queue";
+
 struct SetupRequest {
   DatabaseOptions database;
   Consent consent;

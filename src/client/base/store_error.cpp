@@ -73,8 +73,10 @@ StoreCode code_of_sqlstate(std::string_view sqlstate) noexcept {
   return StoreCode::failed;
 }
 
-StoreError::StoreError(StoreCode code, std::string_view phrase)
-    : code_(code), what_(fmt::format("{}: {}", to_text(code), phrase)) {}
+StoreError::StoreError(StoreCode code, std::string_view phrase) : StoreError(code, phrase, {}) {}
+
+StoreError::StoreError(StoreCode code, std::string_view phrase, std::string_view word)
+    : code_(code), word_(word), what_(fmt::format("{}: {}", to_text(code), phrase)) {}
 
 StoreError::StoreError(std::string_view sqlstate, ServerText text, std::string_view word)
     : code_(code_of_sqlstate(sqlstate)),

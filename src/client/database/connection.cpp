@@ -18,6 +18,7 @@
 #include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/input/transcoder.hpp"
+#include "client/database/failure_words.hpp"
 
 namespace ql3 {
 
@@ -181,9 +182,9 @@ void Connection::send(const char* statement, std::span<const Parameter> paramete
 }
 
 std::shared_ptr<void> Connection::receive(Clock::Time until) {
-  const auto lost = [this](std::string_view phrase) {
+  const auto lost = [this](std::string_view phrase, std::string_view word = {}) {
     drop();
-    return StoreError(StoreCode::lost_reply, phrase);
+    return StoreError(StoreCode::lost_reply, phrase, word);
   };
   PGconn* const connection = link_->connection;
   constexpr std::string_view broken = "the connection broke before the response arrived";
@@ -192,7 +193,7 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
     pending = PQflush(connection);
     if (pending < 0) throw lost(broken);
     if (pending > 0) {
-      if (!link_->wait(POLLIN | POLLOUT, until)) throw lost(silent);
+      if (!link_->wait(POLLIN | POLLOUT, until)) throw lost(silent, failure_word::timeout);
       if (PQconsumeInput(connection) == 0) throw lost(broken);
     }
   }
@@ -201,7 +202,7 @@ std::shared_ptr<void> Connection::receive(Clock::Time until) {
     while (PQisBusy(connection) != 0) {
       if (!link_->wait(POLLIN, until)) {
         if (link_->should_cancel(options_)) end_abandoned_statement(connection);
-        throw lost(silent);
+        throw lost(silent, failure_word::timeout);
       }
       if (PQconsumeInput(connection) == 0 && PQisBusy(connection) != 0) throw lost(broken);
     }
@@ -270,7 +271,7 @@ void Connection::open(Clock::Time until, Clock::Length limit) {
     connect(limit);
     // Whoever set the limit may have nothing to say any more. The connection is kept for the next.
     if (BootClock::now() >= until) {
-      throw StoreError(StoreCode::unreachable, "connecting took too long");
+      throw StoreError(StoreCode::unreachable, "connecting took too long", failure_word::timeout);
     }
   }
 }
@@ -299,7 +300,7 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
     if (parameter) parameter = transcoder.to_server(*parameter);
   }
   if (BootClock::now() >= until)
-    throw StoreError(StoreCode::unreachable, "connecting took too long");
+    throw StoreError(StoreCode::unreachable, "connecting took too long", failure_word::timeout);
   const auto answer = Link::exchange(*this, encoded_statement.c_str(), encoded, until);
   decode_fields(static_cast<PGresult*>(answer.get()), transcoder);
   return Result(answer);

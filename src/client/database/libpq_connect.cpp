@@ -12,6 +12,7 @@
 #include "client/database/system_roots.hpp"
 #include "client/input/url_parameters.hpp"
 #include "client/store_error.hpp"
+#include "client/database/failure_words.hpp"
 
 namespace ql3 {
 
@@ -27,6 +28,7 @@ StoreError why_unreachable(std::string_view message) {
     std::string_view word;
     StoreCode code;
     std::string_view phrase;
+    std::string_view cause = {};
   };
   // One by one: g++ 10 cannot take them all in.
   constexpr StoreCode unreachable = StoreCode::unreachable, read_only = StoreCode::read_only;
@@ -48,21 +50,22 @@ StoreError why_unreachable(std::string_view message) {
       {"may not be used with sslnegotiation=direct", invalid,
        "the connection string is not valid: sslnegotiation=direct requires sslmode=require or "
        "stronger"},
-      {"authentication failed", unreachable, "authentication failed"},
-      {"no password supplied", unreachable, "a password is needed"},
-      {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection"},
+      {"authentication failed", unreachable, "authentication failed", failure_word::credentials},
+      {"no password supplied", unreachable, "a password is needed", failure_word::credentials},
+      {"pg_hba.conf", unreachable, "the server's pg_hba.conf refuses this connection",
+       failure_word::host_rule},
       {"starting up", shutting_down, "the server is starting up"},
       {"shutting down", shutting_down, "the server is shutting down"},
-      {"does not match host name", unreachable,
-       "the server's certificate is for another host name"},
+      {"does not match host name", unreachable, "the server's certificate is for another host name",
+       failure_word::certificate},
       {"does not support SSL", unreachable,
        "the server does not support TLS, which sslmode requires"},
       {"root certificate file", unreachable,
-       "no root certificate to check the server's certificate"},
-      {"certificate has expired", unreachable, expired},
+       "no root certificate to check the server's certificate", failure_word::certificate},
+      {"certificate has expired", unreachable, expired, failure_word::certificate},
       {"certificate verify failed", unreachable,
-       "the server's certificate is not signed by a trusted authority"},
-      {"timeout expired", unreachable, "connecting took too long"},
+       "the server's certificate is not signed by a trusted authority", failure_word::certificate},
+      {"timeout expired", unreachable, "connecting took too long", failure_word::timeout},
       {"could not translate host name", unreachable, "the host name is not known"},
       {"refused", unreachable, "the connection was refused"},
       {"No such file", unreachable, "there is no server at this socket"},
@@ -75,7 +78,8 @@ StoreError why_unreachable(std::string_view message) {
       {"service file", invalid, "the service file cannot be used"},
       {"SSL", unreachable, "could not establish a TLS connection"},
       {"certificate", unreachable, "could not establish a TLS connection"},
-      {"role \"", unreachable, "the role does not exist or may not log in"},
+      {"role \"", unreachable, "the role does not exist or may not log in",
+       failure_word::credentials},
       {"database \"", unreachable, "the database does not exist or does not accept connections"},
   };
   for (const std::string& keyword : input::libpq_keywords()) {
@@ -88,7 +92,8 @@ StoreError why_unreachable(std::string_view message) {
   // What libpq refuses before it connects to any server begins with this word.
   if (message.substr(0, 8) == "invalid ") return {invalid, bad_string};
   for (const Known& entry : known) {
-    if (message.find(entry.word) != std::string_view::npos) return {entry.code, entry.phrase};
+    if (message.find(entry.word) != std::string_view::npos)
+      return {entry.code, entry.phrase, entry.cause};
   }
   return {unreachable, "the database cannot be reached"};
 }
@@ -158,7 +163,7 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
     // libpq gives the reason only for sslrootcert=system, and only from version 16 on.
     if (message.find("certificate verify failed\n") != std::string_view::npos &&
         certificate_has_expired(names, values)) {
-      throw StoreError(StoreCode::unreachable, expired);
+      throw StoreError(StoreCode::unreachable, expired, failure_word::certificate);
     }
     report_login(options.dsn, is_login_rejection(why_unreachable(message)));
     throw why_unreachable(message);

@@ -1,8 +1,8 @@
 #include "client/database/login_observer.hpp"
 
-#include <algorithm>
-#include <string_view>
 #include <utility>
+
+#include "client/database/failure_words.hpp"
 
 namespace ql3 {
 
@@ -15,13 +15,8 @@ LoginObserver& login_observer() {
 
 }  // namespace
 
-// A failed connection has no SQLSTATE. These are the phrases of open_libpq().
 bool is_login_rejection(const StoreError& error) {
-  const auto phrases = {"authentication failed", "a password is needed", "may not log in"};
-  return error.code() == StoreCode::unreachable &&
-         std::any_of(phrases.begin(), phrases.end(), [&](const char* phrase) {
-           return std::string_view(error.what()).ends_with(phrase);
-         });
+  return error.word() == failure_word::credentials;
 }
 
 void observe_logins(LoginObserver observer) { login_observer() = std::move(observer); }

@@ -8,6 +8,7 @@
 #include "client/base/retry.hpp"
 #include "client/base/text.hpp"
 #include "core/limits.hpp"
+#include "client/compat/details.hpp"
 
 namespace ql3 {
 
@@ -28,8 +29,7 @@ DispatchReport report_of(DispatchEnd end, std::string detail) {
 }
 
 DispatchReport report_of_concluded(const ClaimAnswer& answer) {
-  // Version 1.0.0 of the extension reports a conflict with a finished item only in the detail.
-  if (answer.detail.find("; it was another ") != std::string::npos) {
+  if (detail_means_conflict(answer.detail)) {
     return report_of(
         DispatchEnd::identity_conflict,
         fmt::format(

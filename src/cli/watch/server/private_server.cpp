@@ -20,6 +20,7 @@
 #include "cli/watch/bridge/remote.hpp"
 #include "cli/watch/server/server_programs.hpp"
 #include "client/claim_token.hpp"
+#include "client/database/failure_words.hpp"
 
 namespace ql3::cli::watch {
 
@@ -202,7 +203,7 @@ void PrivateServer::start(const std::vector<std::string>& kinds) {
     Connection(private_superuser(address_)).run(private_server_setup, private_start_limit);
   } catch (const StoreError& error) {
     // The server is listening, so a rejected connection means that its catalogs are damaged.
-    const bool is_slow = std::string_view(error.what()).ends_with("took too long");
+    const bool is_slow = error.word() == failure_word::timeout;
     if (error.code() != StoreCode::unreachable || is_slow) throw;
     throw StoreError("55000", {"the private server rejects connections: " + last_error(), "", ""});
   }

@@ -13,8 +13,6 @@ namespace ql3 {
 
 namespace {
 
-constexpr std::string_view presumed_dead_phrase = "is presumed dead";
-
 // The history outlasts the wrapper's row, so its summary has the host.
 struct PastWorker {
   std::string tag;
@@ -59,7 +57,7 @@ ProbeAnswer inferred_lease_expiry(const PastWorker& worker) {
 ProbeAnswer presumed_death(const PastWorker& worker, const Silence& silence) {
   nlohmann::json evidence = {
       {"incarnation", worker.tag}, {"ended", "presumed"}, {"observed", false}};
-  std::string reason = fmt::format("worker {} {}", worker.name, presumed_dead_phrase);
+  std::string reason = fmt::format("worker {} is presumed dead", worker.name);
   if (silence.rule == "closed") {
     reason += fmt::format(R"( by the rule "closed": all its connections have been closed for {} s)",
                           silence.closed_for.count());
@@ -125,14 +123,6 @@ void note_shutdown(ProbeAnswer& answer) {
   evidence["shutdown"] = true;
   evidence["summary"] = answer.reason;
   answer.evidence = evidence.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
-std::string_view presumption_rule(std::string_view note) {
-  const std::size_t phrase = note.find(presumed_dead_phrase);
-  if (phrase == std::string_view::npos || note.find("worker ql3:") > phrase) return {};
-  const std::size_t start = note.find('"', phrase);
-  if (start == std::string_view::npos) return "unstated";
-  return note.substr(start + 1, note.find('"', start + 1) - start - 1);
 }
 
 std::optional<Evidence> incarnation_evidence(const Worker& worker) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 
 #include "client/worker/evidence.hpp"
 
@@ -17,8 +16,5 @@ std::optional<Evidence> incarnation_evidence(const Worker& worker);
 // Adds to the verdict not_running that the worker was shut down, so that this is not counted as a
 // death; see queues/common/shutdowns.sql.
 void note_shutdown(ProbeAnswer& answer);
-
-// "closed" or "silent" if the note of a verdict is that of a presumption, and otherwise empty.
-std::string_view presumption_rule(std::string_view note);
 
 }  // namespace ql3

@@ -1,0 +1,45 @@
+// What a control database shows of its dispatches.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/connection.hpp"
+
+namespace ql3::cli::findings {
+
+// Attempts of one action.
+struct DispatchGroup {
+  std::string attempt;  // one of them
+  std::int64_t count = 0;
+  std::string key;  // of one of them
+  std::string action;
+};
+
+struct UndecidedDispatches {
+  DispatchGroup group;
+  std::string cause;  // conflict, unclear, abandoned or silent
+  std::string standing;
+  std::string commonest_detail;
+  bool has_other_details = false;
+  std::string first_claim;
+  std::string last_claim;
+};
+
+struct DispatchFacts {
+  bool is_visible = false;  // otherwise only the role is known
+  std::string role;         // of this session, as an SQL literal
+  bool is_in_use = false;
+  std::optional<std::string> halt_reason;
+  bool is_halted_by_operator = false;
+  std::vector<UndecidedDispatches> undecided;
+  bool has_more_undecided = false;
+  std::vector<DispatchGroup> unpermitted;  // recent successes
+};
+
+// Throws StoreError.
+DispatchFacts read_dispatch_facts(Connection& control);
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,13 @@
+// The values of StoreError::word() for failures that have no SQLSTATE.
+#pragma once
+
+#include <string_view>
+
+namespace ql3::failure_word {
+
+inline constexpr std::string_view timeout = "timeout";          // of connecting, or of a response
+inline constexpr std::string_view credentials = "credentials";  // the role or its password
+inline constexpr std::string_view host_rule = "host_rule";      // pg_hba.conf
+inline constexpr std::string_view certificate = "certificate";  // the server's
+
+}  // namespace ql3::failure_word
