@@ -238,14 +238,14 @@ release: ## set the version, test it, and print the remaining steps (VERSION=1.2
 		'  make dist                       # the archive, for https://manager.pgxn.org' \
 		'  git push --follow-tags'
 
-# Only a run of the size that the documentation shows may change it.
+# Only a run of the full size may change the published results.
 SCALE ?= small
 SCENES ?=
 EXTRA ?=
 bench: deps-world ## measure ql3 against its baselines (SCALE=smoke|small|full, SCENES="S1 S4", EXTRA=10million)
 	+@$(again) $(parallel) pgroot
 	@bench/ql3_bench --throwaway --scale '$(SCALE)' $(if $(SCENES),--scenes '$(SCENES)') --extra '$(EXTRA)' \
-		$(if $(filter full,$(SCALE)),--out test/bench/results --document docs/6-reference/performance.md,--out build/bench)
+		$(if $(filter full,$(SCALE)),--out test/bench/results,--out build/bench)
 	+@$(if $(SCENES),,$(again) bench-standalone)
 
 BENCHMARKS ?=
