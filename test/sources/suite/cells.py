@@ -172,10 +172,10 @@ def main():
     if arguments.parts:
         print_parts(applicable)
         return
-    for cell in cells:
+    for cell in cells if arguments.list or not applicable else ():
         if cell.obstacle():
             tap.note(f"{cell} does not apply: {cell.obstacle()}")
-        elif arguments.list:
+        else:
             print(cell)
     tap.note(f"{len(applicable)} cells of {len({cell.scenario for cell in cells})} scenarios; {len(cells) - len(applicable)} do not apply")
     if arguments.list:

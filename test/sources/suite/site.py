@@ -1,17 +1,17 @@
 """What a scenario works with: a database that has one source, its workers and a supervisor."""
 
-import contextlib
 import functools
 import itertools
 import json
 import signal
 import subprocess
 import threading
-from pathlib import Path
 
 import tap
+from private_server import private_programs
+from queue_database import QueueDatabase, execute_on
 from tcp_proxy import TcpProxy
-from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, until, vanish
+from wrapped import PROGRAM, SCRATCH, Logged, dsn_of, send, until, vanish
 
 from suite.outcome import Outcome
 
@@ -30,8 +30,6 @@ def may_name_hosts():
 class Server(tap.Throwaway):
     def __init__(self):
         super().__init__("sources", "fsync=off", "max_connections=200")
-        # The server's user can reach this copy of the programs, wherever the source tree is.
-        self.programs = Path(Path(self.data, "postmaster.opts").read_text().partition(' "')[0]).parent
         self.proxy = TcpProxy(self)  # JDBC cannot use a socket
         self.renaming_proxy = TcpProxy(self)  # removes the tag, for the sources without a trigger
         self.renaming_proxy.rewrite = (b"application_name\0ql3:", b"application_name\0pool")
@@ -39,15 +37,14 @@ class Server(tap.Throwaway):
         self.execute("CREATE ROLE app LOGIN")
 
     def execute(self, statement):
-        with contextlib.closing(Session(dsn_of(self)).connection) as connection:
-            connection.cursor().execute(statement)
+        execute_on(self, statement)
 
     def template(self, source):
         name = f"template_{source.name}"
         with self.lock:
             if name not in self.templates:
                 self.execute(f"DROP DATABASE IF EXISTS {name}")
-                with contextlib.closing(Site(self, source, "watch", name, "template1")) as site:
+                with Site(self, source, "watch", name, "template1") as site:
                     site.admin.rows("ALTER SCHEMA public OWNER TO app")
                     source.install(site)
                 self.templates.add(name)
@@ -71,17 +68,14 @@ class Worker(Logged):
         self.wait(90)
 
 
-class Site:
+class Site(QueueDatabase):
     """Jobs are given by name. `db` is a session of the application, and `admin` one of a superuser."""
 
     def __init__(self, server, source, mode, database=None, template=None):
-        self.server, self.source, self.mode, self.kind = server, source, mode, source.kind
-        self.database = database or f"site_{next(numbers)}"
-        self.processes, self.sessions, self.checks, self.ids = [], [], [], {}
+        super().__init__(server, database or f"site_{next(numbers)}", template=template or server.template(source))
+        self.source, self.mode, self.kind = source, mode, source.kind
+        self.checks, self.ids = [], {}
         self.outcome = Outcome(self)
-        self.folder = SCRATCH / self.database
-        self.folder.mkdir(exist_ok=True)
-        server.execute(f"CREATE DATABASE {self.database} OWNER app TEMPLATE {template or server.template(source)}")
         self.admin, self.db = self.connect("postgres"), self.connect()
         if mode == "supervise":
             self.admin.rows("CREATE EXTENSION ql3;"
@@ -90,27 +84,12 @@ class Site:
         url = f"postgresql://app@127.0.0.1:{port}/{self.database}"
         if source.kind == "db_scheduler":
             url = f"jdbc:postgresql://127.0.0.1:{port}/{self.database}?user=app"
-        self.environment = {
-            "PGHOST": server.host, "PGPORT": server.port, "PGUSER": "app", "PGDATABASE": self.database, "DATABASE_URL": url,
-            "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
-            "QL3_POSTGRES_BIN": server.programs, "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20",
+        self.environment = self.address | {
+            "DATABASE_URL": url, "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
+            "QL3_POSTGRES_BIN": private_programs(server), "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20",
             "NAMED": "" if source.has_trigger else "1"}
 
-    def close(self):
-        for process in self.processes:
-            if "watch" in process.args and process.poll() is None:
-                process.terminate()  # it stops its private server
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    process.wait(90)
-            process.end()
-        for session in self.sessions:
-            session.connection.close()
-
     # The database
-
-    def connect(self, user="app", **options):
-        self.sessions.append(Session(dsn_of(self.server, user, self.database), **options))
-        return self.sessions[-1]
 
     def sql(self, statement, **values):
         with self.db.connection.cursor() as cursor:
@@ -124,20 +103,7 @@ class Site:
     # Commands
 
     def start(self, *command, kind=Logged, **environment):
-        self.processes.append(kind(command, env=self.environment | environment, cwd=self.folder))
-        return self.processes[-1]
-
-    def execute(self, *command, codes=(0,), **environment):
-        """Returns stdout and stderr together. With codes=None, any exit status is accepted."""
-        process = self.start(*command, **environment)
-        assert process.wait(150) in (codes or range(256)), f"{command} exited with {process.returncode}: {process.output()}"
-        return process.output()
-
-    def ql3(self, *words, **options):
-        return self.execute(PROGRAM, *words, **options)
-
-    def json(self, *words, **options):
-        return json.loads(self.ql3("--log-level", "error", *words, "--json", **options))
+        return self.spawn(command, self.environment | environment, kind)
 
     def attach(self, *options):
         """Attaches the source, or changes its options. Under "watch", the watcher must have installed it."""
@@ -221,9 +187,7 @@ class Site:
 
     def starts(self, job):
         """The workers that have started the job, in order."""
-        path = self.folder / job
-        names = path.read_text().split("\n")[:-1] if path.exists() else []
-        return names if self.source.signs_once else [name for name, _ in itertools.groupby(names)]
+        return self.signatures(job) if self.source.signs_once else self.runs(job)
 
     def await_start(self, worker, *jobs):
         until(lambda: all(worker in self.starts(job) for job in jobs), f"{jobs} to start in {worker}")

@@ -1,14 +1,9 @@
 """A database with a job table for "ql3 attach --table". Workers are sessions with a tag. CASES="name ..." selects test cases."""
 
 import itertools
-import os
-import sys
-import traceback
 
-import psycopg2
 import tap
-from presets.site import OBJECTS, ask
-from program import Stage
+from staged_queue import StagedQueue, ask, selected, start_stage
 
 JOBS = """CREATE TABLE jobs (id serial PRIMARY KEY, status text NOT NULL DEFAULT 'queued', priority int DEFAULT 0, payload json)"""
 OPTIONS = ("--running", "status = 'running'", "--requeue", "status = 'queued'")
@@ -43,41 +38,16 @@ class Worker:
         tap.until(lambda: not self.call("release()"), "the release")
 
 
-class TableSite:
+class TableSite(StagedQueue):
     def __init__(self, stage):
-        self.stage, self.connections, self.kind = stage, [], "jobs"
-        self.database = f"site_{next(numbers)}"
-        stage.ask(f"CREATE DATABASE {self.database} OWNER app TEMPLATE tables")
-        self.db, self.admin = self.connect(), self.connect("postgres")
+        super().__init__(stage, "jobs", "tables")
+
+    def migrate(self):
+        ask(self.connect(), JOBS)
 
     @property
     def prefix(self):
         return f"ql3_queue_{self.kind}.ql3_{self.kind}"
-
-    def connect(self, user="app", name="", via=None):
-        server = via or self.stage
-        connection = psycopg2.connect(host=server.host, port=server.port, user=user, dbname=self.database, application_name=name)
-        connection.autocommit = True
-        self.connections.append(connection)
-        return connection
-
-    def ask(self, statement, *values):
-        return ask(self.db, statement, *values)
-
-    def value(self, statement, *values):
-        return self.ask(statement, *values)[0][0]
-
-    def objects(self):
-        return set(self.ask(OBJECTS))
-
-    def start(self, *words, user="app"):
-        return self.stage.start(*words, "--dsn", self.stage.dsn(user, database=self.database))
-
-    def ql3(self, *words, user="app", check=True):
-        run = self.start(*words, user=user)
-        if run.wait() and check:
-            raise AssertionError(f"ql3 {words} exited with {run.code}: {run.err}")
-        return run
 
     def attach(self, *words, **options):
         return self.ql3("attach", "--table", "jobs", *OPTIONS, "--yes", *words, **options)
@@ -105,29 +75,13 @@ class TableSite:
         self.ask(f"UPDATE {self.prefix}_attempts SET taken_at = taken_at - interval '1 hour'")
 
     def unreadable(self):
-        rows = ask(self.admin, "SELECT detail FROM ql3.ql3_observe(1, %s) WHERE state = 'blind'", [self.kind])
-        return rows[0][0] if rows else ""
+        return super().unreadable() or ""
 
 
 def run_cases(*cases):
     """Runs each case in a fresh database that has the table JOBS."""
-    stage = Stage(os.path.basename(sys.argv[0]), "fsync=off", "timezone=UTC")
-    stage.ask("ALTER ROLE app LOGIN")
-    stage.ask("CREATE DATABASE tables OWNER app")
-    template = stage.connect("tables")
-    ask(template, f"""CREATE EXTENSION ql3; ALTER SCHEMA public OWNER TO app;
-                      SELECT ql3.ql3_grant('supervisor', 'runtime'), ql3.ql3_grant('app', 'operator'); SET ROLE app; {JOBS}""")
-    template.close()
-    for case in cases:
-        if case.__name__ not in os.environ.get("CASES", case.__name__).split():
-            continue
+    stage = start_stage()
+    for case in selected(cases):
         tap.note(case.__name__)
-        site = TableSite(stage)
-        try:
-            case(site)
-        except Exception:
-            tap.ok(False, case.__name__, traceback.format_exc(limit=-3))
-        for connection in site.connections:
-            connection.close()
-        stage.ask(f"DROP DATABASE {site.database} WITH (FORCE)")
+        TableSite(stage).play(case, case.__name__)
     tap.done()

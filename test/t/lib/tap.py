@@ -1,6 +1,7 @@
 """What every test in Python needs: TAP, waiting, and a throw-away server."""
 
 import atexit
+import functools
 import itertools
 import os
 import re
@@ -8,6 +9,7 @@ import subprocess
 import sys
 import time
 import traceback
+from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
@@ -92,6 +94,11 @@ class Throwaway:
         self.host, self.port, self.data = words["PGHOST"], words["PGPORT"], words["PGDATA"]
         # Elsewhere than `dir` where the server's user cannot come there.
         self.log = os.path.join(os.path.dirname(self.data), "log")
+
+    @functools.cached_property
+    def programs(self):
+        """The server's user can reach this copy of the programs, wherever the source tree is."""
+        return Path(Path(self.data, "postmaster.opts").read_text().partition(' "')[0]).parent
 
     def restart(self, how="fast"):
         subprocess.run([THROWAWAY, "restart", self.dir, how], check=True)

@@ -9,6 +9,8 @@ import traceback
 from pathlib import Path
 
 import tap
+from private_server import private_programs
+from queue_database import QueueDatabase
 from wrapped import PROGRAM, SCRATCH, Logged, Session, dead, dsn_of
 
 PASSWORD = "correct-horse-battery"
@@ -42,29 +44,23 @@ def start_server(name, *settings):
     rules = Path(server.data, "pg_hba.conf")
     rules.write_text("local all app md5\nhostssl all app 127.0.0.1/32 md5\nlocal all all trust\nlocal replication all trust\n")
     Session(dsn_of(server)).rows("CREATE ROLE app LOGIN PASSWORD %s; SELECT pg_reload_conf()", PASSWORD)
-    # The server's user can reach this copy of the programs, wherever the source tree is.
-    server.programs = Path(Path(server.data, "postmaster.opts").read_text().partition(' "')[0]).parent
     return server
 
 
-class Watched:
+class Watched(QueueDatabase):
     def __init__(self, server, tables=TABLES, via=None):
-        self.server, self.database, self.processes = server, f"watched_{next(numbers)}", []
-        Session(dsn_of(server)).rows(f"CREATE DATABASE {self.database} OWNER app")
+        super().__init__(server, f"watched_{next(numbers)}")
         self.state = SCRATCH / f"{self.database}, with a name that is too long for a socket{'.' * 60}"
         self.url = self.url_of(via or server)
-        self.connect()
+        self.reconnect()
         self.db.rows(tables)
 
     def url_of(self, server):
         return f"postgres://app:{PASSWORD}@/{self.database}?host={getattr(server, 'host', '127.0.0.1')}&port={server.port}"
 
-    def connect(self):
+    def reconnect(self):
         self.db = Session(self.url_of(self.server))
         self.admin = Session(dsn_of(self.server, database=self.database))
-
-    def __enter__(self):
-        return self
 
     def __exit__(self, failure, *_):
         for process in self.processes:
@@ -85,7 +81,7 @@ class Watched:
         """With `stdout`, that stream goes to a file of its own."""
         redirection = ["sh", "-c", 'exec "$@" >"$0"', stdout] if stdout else []
         self.processes.append(Logged([*redirection, PROGRAM, *words], env={
-            "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": self.server.programs, **environment}))
+            "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": private_programs(self.server), **environment}))
         return self.processes[-1]
 
     def ql3(self, *words, codes=(0,), **environment):

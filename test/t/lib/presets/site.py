@@ -5,11 +5,10 @@ import os
 import socket
 import subprocess
 import sys
-import traceback
 
-import psycopg2
 import tap
-from program import ROOT, Stage
+from program import ROOT
+from staged_queue import StagedQueue, ask, selected, start_stage
 
 from presets.batches import BATCHES
 from presets.queues import GRAPHILE, QUEUES
@@ -19,11 +18,6 @@ ALIVE, DEAD = os.getpid(), 4194303
 TAG = "ql3:0123456789abcdef"
 PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
 DATA = f"{ROOT}/test/t/data/presets"
-OBJECTS = """
-SELECT oid::regclass::text FROM pg_class WHERE oid >= 16384 AND relnamespace <> 'pg_toast'::regnamespace
-UNION ALL SELECT oid::regprocedure::text FROM pg_proc WHERE oid >= 16384
-UNION ALL SELECT nspname FROM pg_namespace WHERE nspname LIKE 'ql3_%'
-UNION ALL SELECT tgrelid::regclass || ' ' || tgname FROM pg_trigger"""
 numbers = itertools.count()
 
 
@@ -36,28 +30,11 @@ def read(path):
         return file.read()
 
 
-def ask(connection, statement, *values, **named):
-    with connection.cursor() as cursor:
-        cursor.execute(statement, values or named or None)
-        return cursor.fetchall() if cursor.description is not None else cursor.rowcount
-
-
-class Site:
+class Site(StagedQueue):
     def __init__(self, stage, queue, release):
-        self.stage, self.queue, self.release = stage, queue, release
-        self.schema, self.connections = queue.schema, []
+        self.queue, self.release, self.schema = queue, release, queue.schema
         self.home, self.owner, self.batch = queue.home, "app", BATCHES[queue.kind]
-        self.database = template = f"template_{release}"
-        if not stage.ask("SELECT 1 FROM pg_database WHERE datname = %s", template):
-            stage.ask(f"CREATE DATABASE {template} OWNER app")
-            ask(self.connect("postgres"), """
-                RESET search_path; CREATE EXTENSION ql3; ALTER SCHEMA public OWNER TO app;
-                SELECT ql3.ql3_grant('supervisor', 'runtime'), ql3.ql3_grant('app', 'operator')""")
-            self.migrate()
-            self.disconnect()
-        self.database = f"site_{next(numbers)}"
-        stage.ask(f"CREATE DATABASE {self.database} OWNER app TEMPLATE {template}")
-        self.db, self.admin = self.connect(), self.connect("postgres")
+        super().__init__(stage, queue.kind, f"template_{release}")
 
     @property
     def source(self):
@@ -84,17 +61,9 @@ class Site:
                        env=self.environment(), stdout=subprocess.DEVNULL)
 
     def connect(self, user="app", name="", via=None):
-        server = via or self.stage
-        connection = psycopg2.connect(host=server.host, port=server.port, user=user, dbname=self.database,
-                                      application_name=name)
-        connection.autocommit = True
+        connection = super().connect(user, name, via)
         ask(connection, f"SET search_path = {quoted(self.schema)}, {self.queue.home}")
-        self.connections.append(connection)
         return connection
-
-    def disconnect(self):
-        while self.connections:
-            self.connections.pop().close()
 
     def use(self, schema):
         self.schema = schema
@@ -103,24 +72,6 @@ class Site:
     def move_to(self, schema):
         self.ask(f"ALTER SCHEMA {quoted(self.schema)} RENAME TO {quoted(schema)}; CREATE SCHEMA IF NOT EXISTS public")
         self.use(schema)
-
-    def ask(self, statement, *values, **named):
-        return ask(self.db, statement, *values, **named)
-
-    def value(self, statement, *values, **named):
-        return self.ask(statement, *values, **named)[0][0]
-
-    def objects(self):
-        return set(self.ask(OBJECTS))
-
-    def start(self, *words, user="app"):
-        return self.stage.start(*words, "--dsn", self.stage.dsn(user, database=self.database))
-
-    def ql3(self, *words, user="app", check=True):
-        run = self.start(*words, user=user)
-        if run.wait() and check:
-            raise AssertionError(f"ql3 {words} exited with {run.code}: {run.err}")
-        return run
 
     def attach(self, *words, **options):
         return self.ql3("attach", "--preset", self.queue.name, "--yes", *words, **options)
@@ -154,11 +105,6 @@ class Site:
         taken = ask(connection, self.batch.fetch, count=count, name=f"{HOST}:{ALIVE}", host=HOST, pid=ALIVE)
         return [job for (job,) in taken]
 
-    def unreadable(self):
-        """Why the extension cannot read the kind, or None."""
-        rows = ask(self.admin, "SELECT detail FROM ql3.ql3_observe(1, %s) WHERE state = 'blind'", [self.queue.kind])
-        return rows[0][0] if rows else None
-
     def listed(self, job, columns):
         (row,) = self.ask(f"SELECT {columns} FROM {self.queue.view} WHERE id = %s", job)
         return row
@@ -191,11 +137,8 @@ def only(*queues, older=()):
 
 def run_cases(*cases):
     """Runs each case for every preset, or for those on the command line, in a fresh database."""
-    stage = Stage(os.path.basename(sys.argv[0]), "fsync=off", "timezone=UTC")
-    stage.ask("ALTER ROLE app LOGIN")
-    for case in cases:
-        if case.__name__ not in os.environ.get("CASES", case.__name__).split():
-            continue
+    stage = start_stage()
+    for case in selected(cases):
         tap.note(case.__name__)
         for queue, release in getattr(case, "releases", [(queue, queue.kind) for queue in QUEUES]):
             if sys.argv[1:] and release not in sys.argv[1:]:
@@ -203,11 +146,5 @@ def run_cases(*cases):
             if queue.is_real and not os.path.exists(f"{ROOT}/build/queues/{release}/worker"):
                 tap.ok(True, f"{release} # SKIP not installed; run make tools")
                 continue
-            site = Site(stage, queue, release)
-            try:
-                case(site)
-            except Exception:
-                tap.ok(False, f"{release}: {case.__name__}", traceback.format_exc(limit=-3))
-            site.disconnect()
-            stage.ask(f"DROP DATABASE {site.database} WITH (FORCE)")
+            Site(stage, queue, release).play(case, f"{release}: {case.__name__}")
     tap.done()

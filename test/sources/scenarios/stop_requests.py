@@ -1,14 +1,14 @@
-#!/usr/bin/python3 -B
-"""Recovery of stuck jobs through the CLI, the web page and --max-runtime, with and without the extension. CASES selects cases."""
+"""Recovery of stuck jobs through the CLI, the web page and --max-runtime."""
+
 import re
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from tap import done
-from wrapped import until
-from wrapped_stops import StopSite, selected, start_server
+from incident import Visitor
+from suite import only, scenario, until
+from wrapped import PROGRAM
 
+from scenarios.stops import PATIENT
+
+in_procrastinate = only("procrastinate", because="stops.py has the parts that depend on the source")
 # Procrastinate gives up after one failed write, and takes other jobs. The sequence counts the failures.
 LOSE_COMPLETION = """
 CREATE SEQUENCE completions;
@@ -20,13 +20,19 @@ END $$;
 CREATE TRIGGER lose BEFORE UPDATE ON procrastinate_jobs FOR EACH ROW WHEN (NEW.status = 'succeeded') EXECUTE FUNCTION lose()"""
 
 
+def visit(site):
+    process = site.start(PROGRAM, "web", "--listen", "127.0.0.1:0", "--allow-actions")
+    return Visitor(until(lambda: re.search(r"http://\S+token=\w{64}", process.output()), "the login link")[0])
+
+
 def by_command(site, job, grace):
-    command = site.stop(job, grace)
-    site.same([command.wait(120), f"{job} requeued\n" in command.output()], [0, True], "the command requeues the job")
+    command = site.stop_worker(job, grace)
+    site.same([command.wait(120), f"{site.ids[job]} requeued\n" in command.output()], [0, True], "the command requeues the job")
 
 
-def by_page(site, job, grace):
-    web = site.visit()
+def by_page(site, name, grace):
+    job = site.ids[name]
+    web = visit(site)
     shown = re.search(r'name="job" value="(\S+)"', web.get("/job", kind=site.kind, id=job)[1])[1]
     form = {"action": "stop", "kind": site.kind, "job": shown}
     site.has(web.post("/confirm", form)[1], "The worker has no other job", "the page asks first")
@@ -37,45 +43,49 @@ def by_page(site, job, grace):
 
 
 def recover(site, stop):
-    (lost,) = site.add("lost")
+    site.add("lost")
     site.db.rows(LOSE_COMPLETION)
-    site.watch()
-    first = site.work("a", 1)
-    site.await_run("a", "lost")
-    site.await_stoppable()
-    site.finish("lost")
+    site.supervise()
+    first = site.work("a", *PATIENT)
+    site.await_start("a", "lost")
+    site.await_renewal(first)
+    (site.folder / "lost.finish").touch()
     first.expect("the write is lost")
-    second = site.work("b", 1)
-    stop(site, lost, "10m")
+    second = site.work("b", *PATIENT)
+    stop(site, "lost", "10m")
     site.same(first.wait(120), 143, "the wrapper's status is not 0, although the worker's is")
-    site.await_end(lost)
+    site.await_state("lost", "done")
     until(lambda: "b" in site.runs("lost.done"), "the second run")
     site.same(site.runs("lost.done"), ["a", "b"], "a job whose completion was lost runs again")
 
-    (hung,) = site.add("hung")
-    site.await_run("b", "hung")
-    site.await_stoppable()
-    site.work("c", 1)
-    stop(site, hung, "500ms")
-    site.await_run("c", "hung")
+    site.add("hung")
+    site.await_start("b", "hung")
+    site.await_renewal(second)
+    site.work("c", *PATIENT)
+    stop(site, "hung", "500ms")
+    site.await_start("c", "hung")
     site.same([site.runs("hung"), second.wait(120)], [["b", "c"], 137], "a hung job runs again, without an overlap")
 
 
+@scenario(in_procrastinate)
 def command_line(site):
     recover(site, by_command)
 
 
+@scenario(in_procrastinate)
 def web_page(site):
     recover(site, by_page)
 
 
+@scenario(in_procrastinate)
 def max_runtime(site):
     (job,) = site.add("slow")
-    watcher = site.watch("--max-runtime", "1s")
+    limit = ("--max-runtime", "1s")
+    watcher = site.supervise(*limit) if site.mode == "watch" else site.supervise(attach=limit)
     site.ql3("pause", site.kind, "--reason", "maintenance")
-    worker = site.work("a", 1)
-    site.await_run("a", "slow")
-    site.await_stoppable()
+    worker = site.work("a", *PATIENT)
+    site.await_start("a", "slow")
+    site.await_renewal(worker)
     until(lambda: site.db.value(f"SELECT started_at < now() - interval '4 s' FROM {site.own('source')}"), "the overrun")
     site.same(site.db.rows(f"SELECT 1 FROM {site.own('stops')}"), [], "no worker is stopped during a pause")
     site.ql3("resume", site.kind, "--reason", "done")
@@ -83,25 +93,19 @@ def max_runtime(site):
     worker.expect(f"stopping the worker within 25s: job {job} has overrun --max-runtime")
     site.finish("slow")
     site.same(worker.wait(120), 143, "afterwards, the worker is stopped")
-    site.same(site.stop_events(), [("app", job, "the job has overrun --max-runtime")], "the stop is audited")
+    site.same([(each["actor"], each["id"], each["reason"]) for each in site.audit("stop_worker")],
+              [("app", job, "the job has overrun --max-runtime")], "the stop is audited")
 
 
+@scenario(in_procrastinate)
 def discarded(site):
     jobs = site.add("by command", "by page")
-    site.ql3("attach", "--preset", site.kind, "--on-death", "fail", "--install-only", "--yes")
+    site.attach("--on-death", "fail", "--install-only")
     site.db.rows("UPDATE procrastinate_jobs SET status = 'doing'")
-    site.watch()
-    site.has(site.ql3("requeue", site.kind, jobs[0], "--force", "--yes", "--reason", "r", code=1), f"{jobs[0]} discarded",
+    site.supervise()
+    site.has(site.ql3("requeue", site.kind, jobs[0], "--force", "--yes", "--reason", "r", codes=(1,)), f"{jobs[0]} discarded",
              "a job that fails is not called requeued")
-    web = site.visit()
+    web = visit(site)
     shown = re.search(r'name="job" value="(\S+)"', web.get("/job", kind=site.kind, id=jobs[1])[1])[1]
     page = web.post("/act", {"action": "requeue", "kind": site.kind, "job": shown, "reason": "r", "force": "yes"})[1]
     site.has(page, "Not requeued: the queue ended the job", "nor on the page")
-
-
-server = start_server("run_stop")
-for name in selected("CASES", ("command_line", "web_page", "max_runtime", "discarded")):
-    for mode in selected("MODES", ("extension", "watch")):
-        with StopSite(server, "procrastinate", mode == "extension") as each_site:
-            globals()[name](each_site)
-done()
