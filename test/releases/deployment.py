@@ -18,6 +18,7 @@ from pathlib import Path
 import tap
 from presets.queues import GRAPHILE, QUEUES
 from release import output
+from private_server import private_programs
 from watched import PROBE, TABLES, until
 from wrapped import ENVIRONMENT, SCRATCH, Logged, Session, dsn_of, vanish
 
@@ -102,7 +103,7 @@ class Deployment(contextlib.AbstractContextManager):
 
     def start(self, version, *words, dsn=None, state=None):
         return self.launch([version.program, *words], QL3_DSN=dsn or self.dsn(), QL3_STATE_DIR=state or self.state,
-                           QL3_POSTGRES_BIN=version.server_programs)
+                           QL3_POSTGRES_BIN=private_programs(version.server_programs))
 
     def ql3(self, version, *words, codes=(0,), **options):
         process = self.start(version, *words, **options)

@@ -86,7 +86,7 @@ class Site(QueueDatabase):
             url = f"jdbc:postgresql://127.0.0.1:{port}/{self.database}?user=app"
         self.environment = self.address | {
             "DATABASE_URL": url, "QL3_DSN": dsn_of(server, "app", self.database), "QL3_STATE_DIR": self.folder / "state",
-            "QL3_POSTGRES_BIN": private_programs(server), "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20",
+            "QL3_POSTGRES_BIN": private_programs(server.programs), "TMPDIR": SCRATCH, "GRACEFUL": "1", "TRIES": "20",
             "NAMED": "" if source.has_trigger else "1"}
 
     # The database

@@ -35,12 +35,12 @@ def template_archive(initdb):
 
 
 @functools.cache
-def private_programs(server):
+def private_programs(programs):
     """The value for QL3_POSTGRES_BIN. Benchmarks and tests without QL3_TEMPLATE get the real initdb."""
     if not os.environ.get("QL3_TEMPLATE"):
-        return server.programs
-    folder, real = Path(tempfile.mkdtemp(dir=SCRATCH)), server.programs / "initdb"
-    (folder / "postgres").symlink_to(server.programs / "postgres")
+        return programs
+    folder, real = Path(tempfile.mkdtemp(dir=SCRATCH)), programs / "initdb"
+    (folder / "postgres").symlink_to(programs / "postgres")
     script = INITDB.format(options=OPTIONS, real=shlex.quote(str(real)), archive=shlex.quote(str(template_archive(real))))
     (folder / "initdb").write_text(script)
     for path in (folder, folder / "initdb"):

@@ -81,7 +81,7 @@ class Watched(QueueDatabase):
         """With `stdout`, that stream goes to a file of its own."""
         redirection = ["sh", "-c", 'exec "$@" >"$0"', stdout] if stdout else []
         self.processes.append(Logged([*redirection, PROGRAM, *words], env={
-            "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": private_programs(self.server), **environment}))
+            "QL3_DSN": self.url, "QL3_STATE_DIR": self.state, "QL3_POSTGRES_BIN": private_programs(self.server.programs), **environment}))
         return self.processes[-1]
 
     def ql3(self, *words, codes=(0,), **environment):
