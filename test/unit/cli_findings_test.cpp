@@ -1,10 +1,12 @@
-// The findings about workers, jobs and dispatches, from plain facts.
+// The findings about workers, jobs, dispatches and the setup, from plain facts.
 #include <gtest/gtest.h>
 
+#include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/late_workers.hpp"
 #include "cli/findings/output.hpp"
+#include "cli/findings/setup.hpp"
 #include "cli/findings/waiting.hpp"
 #include "cli/run/restarts.hpp"
 
@@ -201,6 +203,91 @@ TEST(RestarterNames, LaunchersAreNone) {
   EXPECT_EQ(name({"tini", "--", "./worker"}), "");
   EXPECT_EQ(name({"npm start"}), "");
   EXPECT_EQ(name({"./worker", "forever"}), "");
+}
+
+TEST(SetupFindings, OutdatedPresetFailsOnlyIfItCannotSeeTakers) {
+  presets::Queue queue;
+  queue.preset.revision = 5;
+  queue.installed_revision = 3;
+  EXPECT_EQ(check_names(examine_preset(queue, {})), CheckNames{"fail preset_outdated"});
+  EXPECT_FALSE(examine_preset(queue, {}).at(0).needs_attention());
+  queue.installed_revision = 4;
+  EXPECT_EQ(check_names(examine_preset(queue, {})), CheckNames{"warn preset_outdated"});
+  queue.installed_revision = 5;
+  EXPECT_TRUE(examine_preset(queue, {}).empty());
+}
+
+TEST(SetupFindings, DamageNeedsAttentionUnlessRecoveryContinues) {
+  presets::Queue queue;
+  queue.installed_revision = queue.preset.revision = 5;
+  EXPECT_FALSE(examine_preset(queue, {"an index is missing", true}).at(0).needs_attention());
+  const Finding finding = examine_preset(queue, {"a trigger is missing", false}).at(0);
+  EXPECT_TRUE(finding.needs_attention());
+  EXPECT_EQ(finding.status_name(), "unreadable");
+}
+
+TEST(SetupFindings, FewUnmatchedChangesMayBeAnOperators) {
+  presets::Queue queue;
+  queue.settings.table.emplace();
+  EXPECT_TRUE(examine_running_option(queue, 2).empty());
+  EXPECT_EQ(check_names(examine_running_option(queue, 3)),
+            CheckNames{"fail running_never_matched"});
+}
+
+TEST(SetupFindings, AdviceNamesTheMissingProcess) {
+  const auto fix = [](RecoveryFacts facts) {
+    return examine_recovery("mail", {}, {}, facts).at(0).fix;
+  };
+  EXPECT_TRUE(fix({}).starts_with("start ql3 supervise"));
+  EXPECT_TRUE(fix({.needs_watcher = true}).starts_with("start ql3 watch"));
+  EXPECT_TRUE(fix({.needs_watcher = true, .has_any_watcher = true}).starts_with("restart"));
+}
+
+TEST(SetupFindings, WhatCannotBeSeenIsReportedOnce) {
+  oncall::KindCounts counts;
+  counts.supervised = counts.hides_ages = true;
+  const auto checks = [&](RecoveryFacts facts) {
+    return check_names(examine_recovery("mail", counts, {}, facts));
+  };
+  EXPECT_EQ(checks({}), CheckNames{});
+  EXPECT_EQ(checks({.needs_ages = true}), CheckNames{"fail unreadable"});
+  counts.capped = true;
+  EXPECT_EQ(checks({}), CheckNames{"warn jobs_capped"});
+  EXPECT_EQ(checks({.is_in_control = true}), CheckNames{});
+  counts.unreadable = "permission denied";
+  EXPECT_EQ(checks({}), CheckNames{"fail unreadable"});
+  counts.paused = "a migration";
+  EXPECT_EQ(checks({.is_damaged = true}), CheckNames{"fail paused"});
+}
+
+TEST(SetupFindings, CustomSourceIsProtectedOnlyByAVerifyingProbe) {
+  Supervision supervision;
+  supervision.verdicts.resize(2);
+  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, false)),
+            CheckNames{"warn custom_source"});
+  for (WorkerVerdict& verdict : supervision.verdicts) verdict.is_verified = true;
+  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, false)),
+            (CheckNames{"warn custom_source", "ok protected_by_probe"}));
+}
+
+TEST(SetupFindings, NotifierOfAnotherDatabaseIsIgnored) {
+  std::vector<Session> sessions(1);
+  sessions[0].name = std::string(notify_fault_prefix) + "HTTP 404";
+  EXPECT_EQ(check_names(examine_notifier({}, sessions)), CheckNames{"fail notify_failed"});
+  sessions[0].other_database = "staging";
+  EXPECT_TRUE(examine_notifier({}, sessions).empty());
+}
+
+TEST(DeployFindings, OnlyAVainRestartFails) {
+  const auto found = examine_restarts("river", {{"web-1"}, {"mail"}, {}});
+  ASSERT_EQ(check_names(found), (CheckNames{"fail restart_failed", "warn worker_restarted"}));
+  EXPECT_EQ(found[0].subject, "mail");
+  EXPECT_FALSE(found[0].is_event);
+  EXPECT_TRUE(found[1].is_event);
+  EXPECT_EQ(check_names(examine_restarts("river", {{}, {}, {"mail"}})),
+            CheckNames{"warn worker_stalled"});
+  EXPECT_TRUE(examine_deploys("river", 0).empty());
+  EXPECT_EQ(check_names(examine_deploys("river", 1)), CheckNames{"warn failed_by_deploy"});
 }
 
 }  // namespace

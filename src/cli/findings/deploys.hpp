@@ -9,11 +9,22 @@
 
 namespace ql3::cli::findings {
 
-// Suggests --spare-deploys if it would have saved a job. Throws StoreError.
-std::vector<Finding> examine_deploys(inspect::QueueReader& reader, const presets::Queue& queue);
+// The recent jobs that --spare-deploys would have saved. Throws StoreError.
+std::int64_t read_sparable_jobs(inspect::QueueReader& reader, const presets::Queue& queue);
 
-// Reports what --restart-stalled has done, or suggests it. Throws StoreError.
-std::vector<Finding> examine_restarts(inspect::QueueReader& reader, const presets::Queue& queue,
-                                      const inspect::Waiting& waiting);
+std::vector<Finding> examine_deploys(const std::string& kind, std::int64_t sparable_jobs);
+
+// What --restart-stalled has done, or would do.
+struct RestartFacts {
+  std::vector<std::string> restarted_workers;
+  std::vector<std::string> queues_restarted_in_vain;
+  std::vector<std::string> restartable_queues;  // only without the option
+};
+
+// Throws StoreError.
+RestartFacts read_restarts(inspect::QueueReader& reader, const presets::Queue& queue,
+                           const inspect::Waiting& waiting);
+
+std::vector<Finding> examine_restarts(const std::string& kind, const RestartFacts& facts);
 
 }  // namespace ql3::cli::findings

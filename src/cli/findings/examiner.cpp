@@ -5,16 +5,15 @@
 #include <tuple>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "cli/compat/messages.hpp"
-#include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/control/routing.hpp"
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/late_workers.hpp"
+#include "cli/findings/setup.hpp"
 #include "cli/findings/waiting.hpp"
 
 namespace ql3::cli::findings {
@@ -24,28 +23,8 @@ namespace {
 // However often a screen is refreshed, counting keeps a backend busy for a tenth of the time.
 constexpr int waiting_count_pause_factor = 9;
 constexpr Clock::Length cheap_waiting_count = std::chrono::milliseconds(100);
-// Earlier presets do not note which sessions take jobs.
-constexpr int first_revision_with_takers = 4;
 // A watcher reports every 5 s.
 constexpr std::int64_t watcher_silence_max = 13;
-// One or two changes may be an operator's.
-constexpr std::int64_t unmatched_changes_min = 3;
-
-// The statistics restart after a crash, and so does the unlogged table. While every row matches
-// --waiting, the changes have only rescheduled jobs.
-constexpr const char* unmatched_changes_query = R"(
-SELECT (SELECT sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid))
-          FROM (SELECT '@table@'::regclass
-                UNION SELECT relid FROM pg_partition_tree('@table@')) AS j (relid))
-       - coalesce(max(changes), 0) AS changes
-  FROM @home@.@prefix@_takers WHERE id = 'attach'
-HAVING coalesce(pg_sequence_last_value(
-         pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass), -2) + 1
-       < coalesce(date_part('epoch', max(noted_at)), 0)
-   AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths)
-   AND NOT EXISTS (SELECT FROM @home@.@prefix@_takers WHERE id LIKE 'inserter %')
-   AND (pg_stat_get_tuples_deleted('@table@'::regclass) > 0
-        OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
 
 }  // namespace
 
@@ -91,11 +70,6 @@ class Examination {
     for (Finding& finding : findings) add(std::move(finding));
   }
 
-  void add_advisory(Finding finding) {
-    finding.is_advisory = true;
-    add(std::move(finding));
-  }
-
   // An outage ends the examination. Any other error hides only one part of it.
   template <typename Read>
   bool attempt(const presets::Queue* queue, const char* what, Read read) {
@@ -134,8 +108,8 @@ class Examination {
       supervision_ = read_supervision(connection, hidden_registries_);
     });
     if (report_.sees_watchers && !hidden_registries_.empty()) {
-      add_advisory(failure("other_owner", fmt::format("cannot see the queues of another role ({})",
-                                                      hidden_registries_.front())));
+      add(advisory(failure("other_owner", fmt::format("cannot see the queues of another role ({})",
+                                                      hidden_registries_.front()))));
     }
     for (const presets::Queue& queue : reader.queues()) {
       if (is_covered(queue.settings.kind) || awaits_first_watcher(queue))
@@ -146,23 +120,12 @@ class Examination {
         examine_view(reader, kind);
     }
     if (report_.kinds.empty() && report_.sees_watchers) {
-      add_advisory(failure("no_queue", "no queue was found in this database",
-                           "run ql3 watch, which suggests the options for a table of your own"));
+      add(advisory(failure("no_queue", "no queue was found in this database",
+                           "run ql3 watch, which suggests the options for a table of your own")));
     }
     add_all(examine_workers(fleets_, sessions_));
-    examine_notifier();
-    if (options_.covers_setup) examine_dumps(connection);
-  }
-
-  // ql3 ready reports a role that lacks only the extension's backup profile.
-  void examine_dumps(Connection& connection) {
-    for (const watch::LostDump& lost : watch::find_lost_dumps(connection)) {
-      if (lost.grants.find("GRANT ") == std::string::npos) continue;
-      add_advisory(warning(
-          "dump_denied",
-          fmt::format(R"(pg_dump fails for role "{}", which cannot read ql3's tables)", lost.role),
-          "to allow that, run: " + lost.grants));
-    }
+    add_all(examine_notifier(supervision_, sessions_));
+    if (options_.covers_setup) add_all(examine_dumps(watch::find_lost_dumps(connection)));
   }
 
   bool is_covered(const std::string& kind) const {
@@ -173,20 +136,6 @@ class Examination {
   bool awaits_first_watcher(const presets::Queue& queue) const {
     return watch::is_routed() && queue.installed_revision > 0 && report_.sees_watchers &&
            !supervision_.contains(queue.settings.kind);
-  }
-
-  void examine_notifier() {
-    std::string fault;
-    for (const auto& entry : supervision_) fault = std::max(fault, entry.second.notify_fault);
-    for (const Session& session : sessions_) {
-      if (!session.other_database.empty() || !session.name.starts_with(notify_fault_prefix))
-        continue;
-      fault = session.name.substr(notify_fault_prefix.size());
-    }
-    if (fault.empty()) return;
-    add(failure("notify_failed",
-                fmt::format("the watcher cannot deliver its notifications ({})", fault),
-                "correct its QL3_NOTIFY, and try that with ql3 doctor --test-notify"));
   }
 
   // Reads the kind's jobs from what its watchers share, unless the control database has them.
@@ -220,54 +169,18 @@ class Examination {
   }
 
   void examine_kind(const std::string& kind, const oncall::KindCounts& counts) {
-    const auto report = [&](const char* check, const char* title,
-                            const std::string& text) -> Finding& {
-      Finding& finding = add(failure(check, text).of(kind));
-      finding.title = title + kind;
-      return finding;
-    };
     for (Finding& each : report_.findings) {
       if (each.kind != kind || each.check != "protected") continue;
       if (!counts.supervised || counts.paused) each.text += "; but recovery is not running now";
     }
-    if (!counts.supervised) {
-      const bool is_watched = control_ == nullptr || watch::is_routed();
-      Finding& finding = report(
-          "no_watcher", is_watched ? "No watcher is running for " : "No supervisor is running for ",
-          "jobs of dead workers are not requeued");
-      finding.state = "unsupervised";
-      if (const std::string& fault = supervision_[kind].watcher_fault; !fault.empty()) {
-        finding.text += "; the last watcher reported: " + fault;
-      }
-      finding.fix =
-          fmt::format("start ql3 {}, and keep it running", is_watched ? "watch" : "supervise");
-      if (is_watched && report_.watcher_seen && !supervision_[kind].watched) {
-        finding.fix = "restart ql3 watch with --yes; it looks for new queues only when it starts";
-      }
-    }
-    if (counts.paused) {
-      report("paused", "Recovery is paused for ", *counts.paused).next = {
-          {}, "resume", {kind}, {"--reason", "the pause is over"}};
-    }
-    if (counts.awaits_probe) {
-      report("unreadable", "Cannot see the probe's results for ",
-             "no watcher has published a result of its custom probe yet");
-    }
-    if (counts.hides_ages && options_.max_age) {
-      report("unreadable", "Cannot see the ages of the jobs of ",
-             "its watcher is of version 1.1.0");
-    }
-    if (counts.unreadable) {
-      if (damaged_.contains(kind)) return;
-      Finding& finding = report("unreadable", "Cannot read the source of ", *counts.unreadable);
-      if (control_ != nullptr) finding.next = {{}, "ready", {}};
-      return;
-    }
-    if (counts.capped && !report_.overview.kinds.contains(kind)) {
-      add(warning("jobs_capped", "only the oldest running jobs were checked",
-                  "run ql3 status, which checks more")
-              .of(kind));
-    }
+    const RecoveryFacts facts = {.needs_watcher = control_ == nullptr || watch::is_routed(),
+                                 .has_any_watcher = report_.watcher_seen.has_value(),
+                                 .has_control = control_ != nullptr,
+                                 .is_in_control = report_.overview.kinds.contains(kind),
+                                 .is_damaged = damaged_.contains(kind),
+                                 .needs_ages = options_.max_age.has_value()};
+    add_all(examine_recovery(kind, counts, supervision_[kind], facts));
+    if (counts.unreadable) return;
     const auto fleet = std::ranges::find(fleets_, kind, &SupervisedFleet::kind);
     add_all(examine_jobs(
         {kind, counts, fleet == fleets_.end() ? nullptr : &*fleet, sessions_, options_.max_age},
@@ -275,45 +188,13 @@ class Examination {
   }
 
   // Returns whether the preset's objects can be read.
-  bool examine_preset(inspect::QueueReader& reader, const presets::Queue& queue) {
-    const std::string& kind = queue.settings.kind;
-    if (queue.installed_revision < queue.preset.revision) {
-      const bool is_blind = queue.installed_revision < first_revision_with_takers;
-      const std::string text = fmt::format(
-          "the preset is outdated (revision {} of {}){}", queue.installed_revision,
-          queue.preset.revision, is_blind ? ", so the workers of short jobs are not seen" : "");
-      const std::string fix = "run ql3 watch --yes, or " + presets::repair_command(queue);
-      add_advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind));
-      return true;
-    }
-    const presets::Damage damage = reader.damage(queue);
-    if (damage.text.empty()) return true;
-    const bool is_harmless = damage.is_harmless;
-    const std::string fix = "run " + presets::repair_command(queue);
-    Finding& finding =
-        add((is_harmless ? warning : failure)("preset_damaged", damage.text, fix).of(kind));
-    if (is_harmless) return true;
-    finding.state = "unreadable";
-    finding.title = "Cannot read the source of " + kind;
-    damaged_.insert(kind);
+  bool read_preset(inspect::QueueReader& reader, const presets::Queue& queue) {
+    const bool is_outdated = queue.installed_revision < queue.preset.revision;
+    const presets::Damage damage = is_outdated ? presets::Damage{} : reader.damage(queue);
+    add_all(examine_preset(queue, damage));
+    if (damage.text.empty() || damage.is_harmless) return true;
+    damaged_.insert(queue.settings.kind);
     return false;
-  }
-
-  void examine_running_option(inspect::QueueReader& reader, const presets::Queue& queue) {
-    if (!queue.settings.table || !reader.has_table(queue, "takers")) return;
-    const auto& library = queue.preset.declared;
-    if (library && library->running == queue.settings.table->options.running) return;
-    for (const nlohmann::json& row : reader.rows(queue, unmatched_changes_query)) {
-      const std::int64_t changes = inspect::number_of(row, "changes").value_or(0);
-      if (changes < unmatched_changes_min) continue;
-      add_advisory(
-          failure(
-              "running_never_matched",
-              fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
-                          changes, queue.settings.table->options.running),
-              fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue)))
-              .of(queue.settings.kind));
-    }
   }
 
   void count_waiting(inspect::QueueReader& reader, const presets::Queue& queue) {
@@ -326,7 +207,7 @@ class Examination {
     }
     if (waiting.is_defined && counts_.contains(kind)) counts_[kind]->waiting = waiting.all;
     add_all(examine_waiting(queue, waiting));
-    add_all(examine_restarts(reader, queue, waiting));
+    add_all(examine_restarts(kind, read_restarts(reader, queue, waiting)));
   }
 
   void examine_queue(inspect::QueueReader& reader, const presets::Queue& queue) {
@@ -335,20 +216,20 @@ class Examination {
     if (queue.installed_revision == 0 && counts_.contains(kind)) return;
     report_.kinds.push_back(kind);
     if (queue.installed_revision == 0) {
-      add_advisory(
-          failure("not_set_up", "ql3 is not set up for this queue", "run ql3 watch").of(kind));
+      add(advisory(
+          failure("not_set_up", "ql3 is not set up for this queue", "run ql3 watch").of(kind)));
     } else {
       bool is_readable = false;
-      attempt(&queue, "the preset", [&] { is_readable = examine_preset(reader, queue); });
+      attempt(&queue, "the preset", [&] { is_readable = read_preset(reader, queue); });
       if (!is_readable) return;
       read_jobs(reader.connection(), kind);
       if (counts_.contains(kind) && counts_[kind]->unreadable) return;
       const bool sees_workers = attempt(&queue, "the workers", [&] {
         fleets_.push_back({kind, read_fleet(reader, queue), supervision_[kind], {}});
         if (counts_.contains(kind)) fleets_.back().running = counts_[kind]->groups;
-        examine_running_option(reader, queue);
+        add_all(examine_running_option(queue, read_unmatched_changes(reader, queue)));
         add_all(examine_late_workers(fleets_.back(), read_lost_jobs(reader, queue), sessions_));
-        add_all(examine_deploys(reader, queue));
+        add_all(examine_deploys(kind, read_sparable_jobs(reader, queue)));
         add_all(examine_timeouts(queue, read_timed_jobs(reader, queue), fleets_.back().fleet,
                                  sessions_));
       });
@@ -357,22 +238,12 @@ class Examination {
     attempt(&queue, "the waiting jobs", [&] { count_waiting(reader, queue); });
   }
 
-  // A custom source has no trigger of ql3's, so only the supervisor's results tell of its workers.
   void examine_view(inspect::QueueReader& reader, const std::string& kind) {
     report_.kinds.push_back(kind);
     read_jobs(reader.connection(), kind);
     // This may also be a preset whose schema was dropped.
     if (counts_.contains(kind) && counts_[kind]->unreadable) return;
-    add(warning("custom_source",
-                "this is a custom source, so its waiting jobs and idle workers are not checked",
-                "to check them, attach its table with --table")
-            .of(kind))
-        .is_advisory = !options_.max_wait;
-    std::set<std::string> names;
-    for (const WorkerVerdict& verdict : supervision_[kind].verdicts) {
-      if (!verdict.is_verified || !names.insert(verdict.worker.name).second) continue;
-      add({Severity::ok, "protected_by_probe", kind, verdict.worker.name, "protected by a probe"});
-    }
+    add_all(examine_custom_source(kind, supervision_[kind], options_.max_wait.has_value()));
   }
 
   Examiner& examiner_;

@@ -1,5 +1,5 @@
-// Examines each fact once. A check is a function that adds a Finding: see examiner.cpp for a queue
-// and its setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
+// Reads each fact once, and passes it to the checks, which only decide: see setup.cpp for a queue's
+// setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
 #pragma once
 
 #include "cli/findings/finding.hpp"
@@ -8,9 +8,6 @@
 namespace ql3::cli::findings {
 
 inline constexpr std::int64_t default_max_wait = 300;  // seconds
-
-// The session of a notifier has this name, followed by the fault, while a message is undelivered.
-inline constexpr std::string_view notify_fault_prefix = "ql3 notify: ";
 
 struct ExaminerOptions {
   oncall::Seconds max_wait = {};  // without it, waiting jobs are only counted

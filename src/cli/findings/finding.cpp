@@ -64,6 +64,11 @@ std::string Finding::full_fix(const std::string& dsn) const {
   return fix.empty() && next ? "run " + command_line(*next, dsn) : fix;
 }
 
+Finding advisory(Finding finding) {
+  finding.is_advisory = true;
+  return finding;
+}
+
 bool Report::has_failure() const {
   return std::ranges::count(findings, Severity::fail, &Finding::severity) > 0;
 }

@@ -55,6 +55,7 @@ struct Finding {
 
 Finding warning(const char* check, const std::string& text, const std::string& fix);
 Finding failure(const char* check, const std::string& text, const std::string& fix = {});
+Finding advisory(Finding finding);
 
 struct Report {
   oncall::Overview overview;  // the jobs of the control database, if there is one

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/control/registration.hpp"
+#include "cli/findings/setup.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
 

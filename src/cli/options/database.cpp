@@ -9,11 +9,11 @@
 #include <libpq-fe.h>
 
 #include "cli/log.hpp"
+#include "client/database/failure_words.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
-#include "client/database/failure_words.hpp"
 
 namespace ql3::cli {
 

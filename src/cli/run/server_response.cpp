@@ -4,8 +4,8 @@
 
 #include <libpq-fe.h>
 
-#include "client/input/connection_string.hpp"
 #include "client/database/failure_words.hpp"
+#include "client/input/connection_string.hpp"
 
 namespace ql3::cli::wrapper {
 

@@ -1,0 +1,165 @@
+#include "cli/findings/setup.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace ql3::cli::findings {
+
+namespace {
+
+// Earlier presets do not note which sessions take jobs.
+constexpr int first_revision_with_takers = 4;
+// One or two changes may be an operator's.
+constexpr std::int64_t unmatched_changes_min = 3;
+
+// The statistics restart after a crash, and so does the unlogged table. While every row matches
+// --waiting, the changes have only rescheduled jobs.
+constexpr const char* unmatched_changes_query = R"(
+SELECT (SELECT sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid))
+          FROM (SELECT '@table@'::regclass
+                UNION SELECT relid FROM pg_partition_tree('@table@')) AS j (relid))
+       - coalesce(max(changes), 0) AS changes
+  FROM @home@.@prefix@_takers WHERE id = 'attach'
+HAVING coalesce(pg_sequence_last_value(
+         pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass), -2) + 1
+       < coalesce(date_part('epoch', max(noted_at)), 0)
+   AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths)
+   AND NOT EXISTS (SELECT FROM @home@.@prefix@_takers WHERE id LIKE 'inserter %')
+   AND (pg_stat_get_tuples_deleted('@table@'::regclass) > 0
+        OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
+
+}  // namespace
+
+std::vector<Finding> examine_preset(const presets::Queue& queue, const presets::Damage& damage) {
+  const std::string& kind = queue.settings.kind;
+  if (queue.installed_revision < queue.preset.revision) {
+    const bool is_blind = queue.installed_revision < first_revision_with_takers;
+    const std::string text = fmt::format(
+        "the preset is outdated (revision {} of {}){}", queue.installed_revision,
+        queue.preset.revision, is_blind ? ", so the workers of short jobs are not seen" : "");
+    const std::string fix = "run ql3 watch --yes, or " + presets::repair_command(queue);
+    return {advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind))};
+  }
+  if (damage.text.empty()) return {};
+  const std::string fix = "run " + presets::repair_command(queue);
+  if (damage.is_harmless) return {warning("preset_damaged", damage.text, fix).of(kind)};
+  Finding finding = failure("preset_damaged", damage.text, fix).of(kind);
+  finding.state = "unreadable";
+  finding.title = "Cannot read the source of " + kind;
+  return {finding};
+}
+
+std::int64_t read_unmatched_changes(inspect::QueueReader& reader, const presets::Queue& queue) {
+  if (!queue.settings.table || !reader.has_table(queue, "takers")) return 0;
+  const auto& library = queue.preset.declared;
+  if (library && library->running == queue.settings.table->options.running) return 0;
+  const auto rows = reader.rows(queue, unmatched_changes_query);
+  return rows.empty() ? 0 : inspect::number_of(rows.front(), "changes").value_or(0);
+}
+
+std::vector<Finding> examine_running_option(const presets::Queue& queue,
+                                            std::int64_t unmatched_changes) {
+  if (!queue.settings.table || unmatched_changes < unmatched_changes_min) return {};
+  const std::string text =
+      fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
+                  unmatched_changes, queue.settings.table->options.running);
+  const std::string fix =
+      fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue));
+  return {advisory(failure("running_never_matched", text, fix).of(queue.settings.kind))};
+}
+
+std::vector<Finding> examine_recovery(const std::string& kind, const oncall::KindCounts& counts,
+                                      const Supervision& supervision, RecoveryFacts facts) {
+  std::vector<Finding> found;
+  const auto report = [&](const char* check, const char* title,
+                          const std::string& text) -> Finding& {
+    Finding& finding = found.emplace_back(failure(check, text).of(kind));
+    finding.title = title + kind;
+    return finding;
+  };
+  if (!counts.supervised) {
+    Finding& finding =
+        report("no_watcher",
+               facts.needs_watcher ? "No watcher is running for " : "No supervisor is running for ",
+               "jobs of dead workers are not requeued");
+    finding.state = "unsupervised";
+    if (!supervision.watcher_fault.empty()) {
+      finding.text += "; the last watcher reported: " + supervision.watcher_fault;
+    }
+    finding.fix = fmt::format("start ql3 {}, and keep it running",
+                              facts.needs_watcher ? "watch" : "supervise");
+    if (facts.needs_watcher && facts.has_any_watcher && !supervision.watched) {
+      finding.fix = "restart ql3 watch with --yes; it looks for new queues only when it starts";
+    }
+  }
+  if (counts.paused) {
+    report("paused", "Recovery is paused for ", *counts.paused).next = {
+        {}, "resume", {kind}, {"--reason", "the pause is over"}};
+  }
+  if (counts.awaits_probe) {
+    report("unreadable", "Cannot see the probe's results for ",
+           "no watcher has published a result of its custom probe yet");
+  }
+  if (counts.hides_ages && facts.needs_ages) {
+    report("unreadable", "Cannot see the ages of the jobs of ", "its watcher is of version 1.1.0");
+  }
+  if (counts.unreadable) {
+    if (facts.is_damaged) return found;
+    Finding& finding = report("unreadable", "Cannot read the source of ", *counts.unreadable);
+    if (facts.has_control) finding.next = {{}, "ready", {}};
+  } else if (counts.capped && !facts.is_in_control) {
+    found.push_back(warning("jobs_capped", "only the oldest running jobs were checked",
+                            "run ql3 status, which checks more")
+                        .of(kind));
+  }
+  return found;
+}
+
+// A custom source has no trigger of ql3's, so only the supervisor's results tell of its workers.
+std::vector<Finding> examine_custom_source(const std::string& kind, const Supervision& supervision,
+                                           bool needs_waiting_jobs) {
+  std::vector<Finding> found = {
+      warning("custom_source",
+              "this is a custom source, so its waiting jobs and idle workers are not checked",
+              "to check them, attach its table with --table")
+          .of(kind)};
+  found.front().is_advisory = !needs_waiting_jobs;
+  std::set<std::string> names;
+  for (const WorkerVerdict& verdict : supervision.verdicts) {
+    if (!verdict.is_verified || !names.insert(verdict.worker.name).second) continue;
+    found.push_back(
+        {Severity::ok, "protected_by_probe", kind, verdict.worker.name, "protected by a probe"});
+  }
+  return found;
+}
+
+std::vector<Finding> examine_notifier(const std::map<std::string, Supervision>& supervision,
+                                      std::span<const Session> sessions) {
+  std::string fault;
+  for (const auto& entry : supervision) fault = std::max(fault, entry.second.notify_fault);
+  for (const Session& session : sessions) {
+    if (!session.other_database.empty() || !session.name.starts_with(notify_fault_prefix)) continue;
+    fault = session.name.substr(notify_fault_prefix.size());
+  }
+  if (fault.empty()) return {};
+  return {failure("notify_failed",
+                  fmt::format("the watcher cannot deliver its notifications ({})", fault),
+                  "correct its QL3_NOTIFY, and try that with ql3 doctor --test-notify")};
+}
+
+// ql3 ready reports a role that lacks only the extension's backup profile.
+std::vector<Finding> examine_dumps(std::span<const watch::LostDump> dumps) {
+  std::vector<Finding> found;
+  for (const watch::LostDump& lost : dumps) {
+    if (lost.grants.find("GRANT ") == std::string::npos) continue;
+    found.push_back(advisory(warning(
+        "dump_denied",
+        fmt::format(R"(pg_dump fails for role "{}", which cannot read ql3's tables)", lost.role),
+        "to allow that, run: " + lost.grants)));
+  }
+  return found;
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,42 @@
+// Whether recovery is set up and running: presets, watchers, notifiers and dumps.
+#pragma once
+
+#include "cli/control/other_tools.hpp"
+#include "cli/findings/workers.hpp"
+#include "cli/presets/damage.hpp"
+
+namespace ql3::cli::findings {
+
+// The session of a notifier has this name, followed by the fault, while a message is undelivered.
+inline constexpr std::string_view notify_fault_prefix = "ql3 notify: ";
+
+// `damage` counts only if the preset is not outdated.
+std::vector<Finding> examine_preset(const presets::Queue& queue, const presets::Damage& damage);
+
+// The changes of a --table source in which no row has ever matched --running. Throws StoreError.
+std::int64_t read_unmatched_changes(inspect::QueueReader& reader, const presets::Queue& queue);
+
+std::vector<Finding> examine_running_option(const presets::Queue& queue,
+                                            std::int64_t unmatched_changes);
+
+struct RecoveryFacts {
+  bool needs_watcher = false;  // and not ql3 supervise
+  bool has_any_watcher = false;
+  bool has_control = false;
+  bool is_in_control = false;  // the counts are the control database's, and not a watcher's
+  bool is_damaged = false;     // which examine_preset() reports
+  bool needs_ages = false;
+};
+
+std::vector<Finding> examine_recovery(const std::string& kind, const oncall::KindCounts& counts,
+                                      const Supervision& supervision, RecoveryFacts facts);
+
+std::vector<Finding> examine_custom_source(const std::string& kind, const Supervision& supervision,
+                                           bool needs_waiting_jobs);
+
+std::vector<Finding> examine_notifier(const std::map<std::string, Supervision>& supervision,
+                                      std::span<const Session> sessions);
+
+std::vector<Finding> examine_dumps(std::span<const watch::LostDump> dumps);
+
+}  // namespace ql3::cli::findings
