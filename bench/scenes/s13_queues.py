@@ -6,7 +6,6 @@ delay before it starts again what was given back. --extra alone measures a queue
 import concurrent.futures
 import os
 import sys
-import tempfile
 import time
 
 from figures import Figure, several
@@ -29,8 +28,8 @@ def until(condition, what, limit=300):
 
 def killed(scene, queue, number, how):
     """(seconds until all ran again, ql3's own part, living jobs that were started twice, jobs that ql3 requeued)"""
-    with scene.database(f"_{queue}_{how}_{number}") as db, tempfile.TemporaryDirectory(prefix="ql3_bench_") as files, \
-         Workplace(queue, {**db.server.address, "dbname": db.name}, f"{files}/log", until) as place:
+    with scene.database(f"_{queue}_{how}_{number}") as db, \
+         Workplace(queue, {**db.server.address, "dbname": db.name}, until) as place:
         place.add(*DIES)
         if how != "alone":
             place.supervise()

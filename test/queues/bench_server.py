@@ -28,7 +28,7 @@ class BenchServer(Throwaway):
         name = f"{queue}_{next(self.numbers)}"
         self.execute(f"CREATE DATABASE {name}")
         address = {"host": self.host, "port": self.port, "user": "postgres", "dbname": name}
-        return Workplace(queue, address, f"{self.dir}/{name}.log", partial(until, pause=0.2, limit=300))
+        return Workplace(queue, address, partial(until, pause=0.2, limit=300))
 
     def backend_cpu(self, place: Workplace) -> float:
         """CPU seconds of all backends that have exited. Waits for all but the workplace's own."""

@@ -1,11 +1,12 @@
 """A real queue in a database of its own, with workers that are processes, and ql3 supervise by its default settings."""
 import os
-import subprocess
-
-import psycopg2
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PROGRAM = os.environ.get("QL3_BIN", f"{ROOT}/build/bin/ql3")
+sys.path.append(f"{ROOT}/test/t/lib")
+from queue_database import QueueFixture  # noqa: E402
+from wrapped import PROGRAM, Session  # noqa: E402
+
 # A container sees its own processes only, and these are all in it.
 PROBE = os.environ.get("QL3_QUEUE_PROBE") or (
     "process:" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "process:container")
@@ -25,63 +26,38 @@ def worker_of(queue):
     return program if os.access(program, os.X_OK) else None
 
 
-class Workplace:
+class Workplace(QueueFixture):
     """Use as a context manager: leaving it ends every process. `until` waits for a condition, and says for what."""
 
-    def __init__(self, queue, address, log, until, release=None):
-        self.queue, self.worker, self.log, self.until, self.running = queue, worker_of(release or queue), log, until, []
-        self.db = psycopg2.connect(**address)
-        self.db.autocommit = True
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
+    def __init__(self, queue, address, until, release=None):
+        super().__init__(address["dbname"])
+        self.queue, self.worker, self.until = queue, worker_of(release or queue), until
+        self.sessions.append(Session(None, **address))
+        self.ask = self.sessions[0].rows
         names = {"host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE"}
         self.environment |= {names[name]: str(value) for name, value in address.items() if name in names}
         self.ask("CREATE TABLE tries (job text, pid int, at timestamptz DEFAULT clock_timestamp()); CREATE TABLE gate ()")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for process in self.running:
-            if process.poll() is None:
-                process.kill()
-            process.wait()
-        self.db.close()
-
-    def ask(self, statement, *values):
-        """The rows of a statement, or None."""
-        with self.db.cursor() as cursor:
-            cursor.execute(statement, values or None)
-            return cursor.fetchall() if cursor.description else None
 
     def now(self):
         return self.ask("SELECT clock_timestamp()")[0][0]
 
     def start(self, *words):
-        with open(self.log, "a", encoding="utf-8") as log:
-            self.running.append(subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                 env=self.environment))
-        return self.running[-1]
+        return self.spawn([str(word) for word in words], self.environment)
 
     def said(self):
-        with open(self.log, encoding="utf-8", errors="replace") as log:
-            return log.read()
-
-    def do(self, *words):
-        if self.start(*words).wait(120):
-            raise RuntimeError(f"{words} ended with {self.running[-1].returncode}")
+        return "".join(process.output() for process in self.processes)
 
     def add(self, *jobs):
-        self.do(self.worker, "add", *jobs)
+        self.execute(self.worker, "add", *jobs)
 
     def attach(self, program=PROGRAM):
         self.ask("CREATE EXTENSION IF NOT EXISTS ql3")
-        self.do(program, "attach", "--preset", self.queue, "--yes")
+        self.execute(os.path.abspath(program), "attach", "--preset", self.queue, "--yes")
 
     def supervise(self, program=PROGRAM):
         """What the documentation tells a user to do, once the queue has its tables."""
         self.attach(program)
-        self.start(program, "supervise", "--probe", f"{self.queue}={PROBE}")
-        self.until(lambda: "supervising as" in self.said(), "the supervisor to start")
+        self.start(os.path.abspath(program), "supervise", "--probe", f"{self.queue}={PROBE}").expect("supervising as")
 
     def work(self, slots, *jobs):
         """A worker that has begun with these jobs."""

@@ -14,7 +14,7 @@ import psycopg2
 from release import build_cli
 from rig import RENEWED, T, new_server, until
 from rows import ROWS, log_in_through_set_role, rotate_password, row
-from wrapped import PROGRAM, Logged, Session, dsn_of, send
+from wrapped import Session, dsn_of, send
 
 
 @contextlib.contextmanager
@@ -318,7 +318,7 @@ def login_allowed_before_the_retry(rig):
 
 
 def warnings_of_doctor(rig):
-    doctor = rig.start(Logged([PROGRAM, "--log-level", "error", "doctor", "--json"], env={"QL3_DSN": rig.admin_dsn()}))
+    doctor = rig.launch("--log-level", "error", "doctor", "--json")
     doctor.wait(150)
     return [each["text"] for each in json.loads(doctor.output())["findings"] if each["check"] == "wrapper_locked_out"]
 

@@ -11,9 +11,10 @@ from pathlib import Path
 
 import psycopg2
 import truth
+from queue_database import QueueFixture
 from server import Server
 from tcp_proxy import TcpProxy
-from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of, send, start_pooler, stopped, vanish
+from wrapped import PROGRAM, Logged, Session, dsn_of, send, start_pooler, stopped, vanish
 from wrapped import until as wait_until
 
 T = 30
@@ -128,14 +129,13 @@ class Host(Logged):
         vanish(self.tree())
 
 
-class Rig:
+class Rig(QueueFixture):
     """With `several`, other workers run before the event. Otherwise the only other one is a successor."""
 
     def __init__(self, several):
         self.several = several
         self.name = f"cell_{next(numbers)}"
-        self.folder = SCRATCH / self.name
-        self.folder.mkdir()
+        super().__init__(self.name)
         self.cleanup, self.checks, self.notes, self.routes = contextlib.ExitStack(), [], [], []
         self.login, self.password, self.session, self.began = self.name, "first", None, None
         self.peer_program = PROGRAM
@@ -150,23 +150,23 @@ class Rig:
             self.server.query(f"CREATE DATABASE {self.name} OWNER {self.name} TEMPLATE model")
         self.value(f"SELECT ql3.ql3_grant('{self.name}', 'operator'); ALTER SCHEMA public OWNER TO {self.name}")
         self.cleanup.callback(lambda: self.session and self.session.connection.close())
+        self.cleanup.callback(self.close)
         self.own_route = self.route()
+        self.environment = {"QL3_DSN": self.admin_dsn()}
         self.add_queue("jobs", attacher)
-        self.supervisor = self.start(Logged([PROGRAM, "supervise", "--recheck", "2s", "--metrics", "127.0.0.1:0"], env={"QL3_DSN": self.admin_dsn()}))
+        self.supervisor = self.launch("supervise", "--recheck", "2s", "--metrics", "127.0.0.1:0")
         return self
 
     def add_queue(self, table, program=PROGRAM):
         self.value(f"CREATE TABLE {table} (id integer PRIMARY KEY, status text NOT NULL); ALTER TABLE {table} OWNER TO {self.name}")
-        self.ql3("attach", "--table", table, *TABLE, "--yes", program=program, dsn=self.dsn(self.own_route))
+        self.execute(program, "attach", "--table", table, *TABLE, "--yes", QL3_DSN=self.dsn(self.own_route))
 
     def start(self, process):
-        self.cleanup.callback(process.end)
+        self.processes.append(process)
         return process
 
-    def ql3(self, *words, program=PROGRAM, dsn=None):
-        process = self.start(Logged([program, *words], env={"QL3_DSN": dsn or self.admin_dsn()}))
-        assert process.wait(150) == 0, process.output()
-        return process.output()
+    def launch(self, *words, program=PROGRAM):
+        return self.spawn([program, *words], self.environment)
 
     def admin_dsn(self):
         return dsn_of(self.own_route, database=self.name)
@@ -249,8 +249,7 @@ class Rig:
             self.peers = [self.host("peer", route=self.peer_route, program=self.peer_program)]
 
     def runs(self, job=1):
-        path = self.folder / f"job.{job}"
-        return [name for name, _ in itertools.groupby(path.read_text().split("\n")[:-1])] if path.exists() else []
+        return super().runs(f"job.{job}")
 
     # Results
 
@@ -266,10 +265,8 @@ class Rig:
              if name in paused + appended[self.folder / f"job.{row['id']}"]], row["deaths"] or 0) for row in rows}
 
     def world(self):
-        def launch(*words):
-            return self.start(Logged([PROGRAM, *words], env={"QL3_DSN": self.admin_dsn()}))
         is_cut_off = any(host.poll() is None and not host.column("renewed_at > now() - interval '5 s' AND presumed_at IS NULL") for host in self.hosts)
-        return truth.World("jobs", launch, self.jobs, [self.supervisor], self.excused, is_cut_off)
+        return truth.World("jobs", self.launch, self.jobs, [self.supervisor], self.excused, is_cut_off)
 
     def compare_with_truth(self):
         self.checks += truth.compare(self.world())

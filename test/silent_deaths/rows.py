@@ -510,7 +510,7 @@ def old_preset_and_upgrade(rig):
     rig.victim, rig.peers, rig.peer_route = rig.host("victim"), [], None
     rig.check(rig.victim.expect("as with --no-freeze"), "the wrapper warns")
     until(rig.runs, "the job to start")
-    rig.ql3("attach", "--kind", "jobs", "--yes", dsn=rig.dsn(rig.own_route))
+    rig.ql3("attach", "--kind", "jobs", "--yes", QL3_DSN=rig.dsn(rig.own_route))
     rig.settle(rig.victim).vanish()
     rig.event()
     rig.expect_rerun("closed")
@@ -520,7 +520,7 @@ def old_preset_and_upgrade(rig):
 def old_supervisors(rig):
     victim = rig.open().cast()
     rig.supervisor.end()
-    old = [rig.start(Logged([build_cli(commit), "--log-level", "debug", "supervise", "--recheck", "1s"], env={"QL3_DSN": rig.admin_dsn()}))
+    old = [rig.launch("--log-level", "debug", "supervise", "--recheck", "1s", program=build_cli(commit))
            for commit in ("eea99a7", "dcc9155")]
     victim.vanish()
     rig.event()

@@ -13,16 +13,13 @@ def execute_on(server, statement):
         connection.cursor().execute(statement)
 
 
-class QueueDatabase:
+class QueueFixture:
     """`environment` is that of every process. A job appends its worker's name to the file of its own name in `folder`."""
 
-    def __init__(self, server, database, owner="app", template="template1"):
-        self.server, self.database, self.owner = server, database, owner
+    def __init__(self, name):
         self.processes, self.sessions, self.environment = [], [], {}
-        self.address = {"PGHOST": server.host, "PGPORT": server.port, "PGUSER": owner, "PGDATABASE": database}
-        self.folder = SCRATCH / f"jobs_{database}"
+        self.folder = SCRATCH / f"jobs_{name}"
         self.folder.mkdir(exist_ok=True)
-        execute_on(server, f"CREATE DATABASE {database} OWNER {owner} TEMPLATE {template}")
 
     def __enter__(self):
         return self
@@ -39,10 +36,6 @@ class QueueDatabase:
             process.end()
         for session in self.sessions:
             session.connection.close()
-
-    def connect(self, user=None, **options):
-        self.sessions.append(Session(dsn_of(self.server, user or self.owner, self.database), **options))
-        return self.sessions[-1]
 
     def spawn(self, command, environment, kind=Logged):
         self.processes.append(kind(command, env=environment, cwd=self.folder))
@@ -67,3 +60,17 @@ class QueueDatabase:
     def runs(self, job):
         """The workers of a job in order. If runs overlapped, a name appears more than once."""
         return [name for name, _ in itertools.groupby(self.signatures(job))]
+
+
+class QueueDatabase(QueueFixture):
+    """Creates its database on a throwaway server."""
+
+    def __init__(self, server, database, owner="app", template="template1"):
+        super().__init__(database)
+        self.server, self.database, self.owner = server, database, owner
+        self.address = {"PGHOST": server.host, "PGPORT": server.port, "PGUSER": owner, "PGDATABASE": database}
+        execute_on(server, f"CREATE DATABASE {database} OWNER {owner} TEMPLATE {template}")
+
+    def connect(self, user=None, **options):
+        self.sessions.append(Session(dsn_of(self.server, user or self.owner, self.database), **options))
+        return self.sessions[-1]

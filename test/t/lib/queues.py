@@ -78,7 +78,7 @@ def rounds(queue, older=()):
             ok(True, f"{release} # SKIP not installed; run make tools")
             continue
         admin.cursor().execute(f"CREATE DATABASE {release}")
-        with Workplace(queue, {**address, "dbname": release}, f"{server.dir}/{release}.log", partial(until, pause=0.2), release) as place:
+        with Workplace(queue, {**address, "dbname": release}, partial(until, pause=0.2), release) as place:
             try:
                 campaign(place, release, ROUNDS if release == queue else 2)
             except Exception:  # pylint: disable=broad-except
