@@ -26,6 +26,11 @@ SELECT name, count(*), min(due)
 -- Section: hidden_limits
 SELECT DISTINCT @queue:@ FROM @table@ WHERE @running:@
 
+-- This replaces ql3's notes until the preset is installed.
+-- Section: own_take
+EXISTS (SELECT FROM (SELECT @own_columns@ FROM @table@ AS j WHERE @running:@) AS own (worker, started, seen)
+         WHERE greatest(started, seen) > @since@)
+
 -- Define: any_take
 @noted_take@
 OR (SELECT EXISTS (SELECT FROM @optional_records@ AS a WHERE taken_at > @since@)

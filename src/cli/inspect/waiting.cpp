@@ -130,10 +130,14 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   if (!waiting.is_defined) return waiting;
 
   const bool has_notes = max_wait && reader.has_table(queue, "takers");
+  std::string noted = "false";
+  if (has_notes) {
+    noted = fmt::format("coalesce({} > @since@, false)", noted_take_time);
+  } else if (queue.preset.declared && queue.installed_revision == 0) {
+    noted = QueueReader::section(queue, "own_take");
+  }
   const auto section = [&](const char* name) {
-    const std::string noted = fmt::format("coalesce({} > @since@, false)", noted_take_time);
-    return watch::fill_script(QueueReader::section(queue, name),
-                              {{"noted_take", has_notes ? noted : "false"}});
+    return watch::fill_script(QueueReader::section(queue, name), {{"noted_take", noted}});
   };
   const std::string taken = max_wait ? section("taken") : "true";
   const bool has_names = taken.find("@of_queue@") != std::string::npos;

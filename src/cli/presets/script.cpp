@@ -194,6 +194,8 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {
     values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));
+  } else if (preset.declared) {
+    values.merge(declared_placeholders(*preset.declared));
   }
   values.try_emplace("search_path", "pg_catalog, pg_temp");
   return values;

@@ -71,6 +71,22 @@ def waiting_jobs(site):
         site.same(waiting(site), (0, 0, False), "jobs that the queue holds back do not wait")
 
 
+def is_detected(source, _):
+    return "a table of the user's own is found only once it is attached" if source.kind == "tasks" else None
+
+
+@scenario(is_detected, needs_trigger, only("supervise", because="no supervisor runs yet"))
+def before_the_first_attach(site):
+    site.add("a", "b")
+    site.same(failures(site), {"not_set_up"}, "doctor can read a queue that is not set up")
+    make_due(site, "-24.5 hours")
+    site.same(failures(site), {"not_set_up", "waiting"}, "it reports jobs that no worker takes")
+    site.work("worker", program=None)
+    until(lambda: site.starts("a") or site.starts("b"), "a job to start")
+    site.same(failures(site), {"not_set_up"}, "a backlog from which a job was taken is no failure")
+    site.finish("a", "b")
+
+
 @scenario(ci=["graphile_worker"])
 def draining_backlog(site):
     """The worker is between two jobs, so only the trace of its last one shows that it works."""

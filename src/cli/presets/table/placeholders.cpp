@@ -164,6 +164,13 @@ std::string meaning_of(const JobTable& table, const KeySql& key) {
   return sql_literal(fmt::format("ql3 records of {} with ID {}", running, key.id("")));
 }
 
+// An empty name stands for the whole table.
+std::string queue_name_sql(const TableOptions& options, const char* row) {
+  if (options.queue.empty()) return "''::pg_catalog.text";
+  return fmt::format("coalesce(nullif(pg_catalog.format('%s', {}{}), ''), '(none)')", row,
+                     sql_or("--queue-column", options.queue, ""));
+}
+
 }  // namespace
 
 std::vector<std::string> ignored_columns(const TableOptions& options) {
@@ -176,6 +183,12 @@ std::vector<std::string> ignored_columns(const TableOptions& options) {
   return names;
 }
 
+ScriptValues declared_placeholders(const TableOptions& options) {
+  return {{"has_queue", options.queue.empty() ? "false" : "true"},
+          {"queue:", queue_name_sql(options, "")},
+          {"running:", "(" + options.running + ")"}};
+}
+
 ScriptValues table_placeholders(const JobTable& table, const std::string& name,
                                 const std::string& functions) {
   const TableOptions& options = table.options;
@@ -186,12 +199,6 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
     if (assignments.empty()) return "NULL;";
     return fmt::format("UPDATE {} SET {}\n     WHERE {} RETURNING * INTO job;", name,
                        sql_or(option, assignments, ""), is_wanted_row);
-  };
-  // An empty name stands for the whole table.
-  const auto queue_name = [&](const char* row) -> std::string {
-    if (options.queue.empty()) return "''::pg_catalog.text";
-    return fmt::format("coalesce(nullif(pg_catalog.format('%s', {}{}), ''), '(none)')", row,
-                       sql_or("--queue-column", options.queue, ""));
   };
   std::vector<std::string> key_names;
   key_names.reserve(table.key.size());
@@ -230,8 +237,8 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
       {"waiting", sql_or("--waiting", options.waiting, "false")},
       {"due", sql_or("--due", options.due, "NULL::timestamptz")},
       {"has_queue", boolean(!options.queue.empty())},
-      {"queue:", queue_name("")},
-      {"queue:job", queue_name("job.")},
+      {"queue:", queue_name_sql(options, "")},
+      {"queue:job", queue_name_sql(options, "job.")},
       {"has_pid", boolean(!options.pid.empty())},
       {"pid", sql_or("--pid", options.pid, "NULL")},
       {"type", sql_or("--type", options.type, "NULL")}};

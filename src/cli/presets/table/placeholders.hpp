@@ -13,6 +13,9 @@ namespace ql3::cli::presets {
 ScriptValues table_placeholders(const JobTable& table, const std::string& name,
                                 const std::string& functions);
 
+// Those that ql3 doctor needs for a library's table that is not attached yet.
+ScriptValues declared_placeholders(const TableOptions& options);
+
 // The names in --ignore-columns. Throws OptionError.
 std::vector<std::string> ignored_columns(const TableOptions& options);
 
