@@ -5,6 +5,7 @@ import functools
 import itertools
 import os
 import re
+import resource
 import subprocess
 import sys
 import time
@@ -60,8 +61,10 @@ def main(*cases):
 
 def until(condition, what, limit=120, passing=(), pause=0.02):
     """Waits for a condition, and for `passing` errors to pass; the limit only ends a test that waits for what never comes."""
-    end = time.monotonic() + limit
+    start = time.monotonic()
+    end = start + limit
     while True:
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
         try:
             got = condition()
         except passing:
@@ -70,7 +73,9 @@ def until(condition, what, limit=120, passing=(), pause=0.02):
             return got
         if time.monotonic() > end:
             raise TimeoutError(f"waited {limit} s for: {what}")
-        time.sleep(pause)
+        # A condition that runs a program would keep a core busy for the whole wait.
+        ran_program = resource.getrusage(resource.RUSAGE_CHILDREN) != children
+        time.sleep(max(pause, min((time.monotonic() - start) / 2, 1)) if ran_program else pause)
 
 
 def link_or_copy(source, target):

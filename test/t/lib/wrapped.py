@@ -20,7 +20,8 @@ PROGRAM = os.environ.get("QL3_BIN", f"{tap.ROOT}/build/bin/ql3")
 PRESETS = os.environ.get("QL3_TEST_PRESETS", f"{tap.ROOT}/queues")
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.startswith("PG") and name not in ("QL3_DSN", "DATABASE_URL")}
-SCRATCH = Path(tempfile.mkdtemp(prefix="ql3."))
+# The private servers of ql3 watch are in memory if the runner has put the test's other servers there.
+SCRATCH = Path(tempfile.mkdtemp(prefix="ql3.", dir="/dev/shm" if os.environ.get("QL3_TMP", "").startswith("/dev/shm/") else None))
 SCRATCH.chmod(0o755)
 atexit.register(shutil.rmtree, SCRATCH, ignore_errors=True)
 
