@@ -2467,7 +2467,8 @@ BEGIN
         WHERE jobs.owner IS DISTINCT FROM coalesce(
                 (SELECT proowner FROM pg_proc
                   WHERE proname = wanted AND pronamespace = home AND proowner = jobs.owner
-                    AND has_function_privilege(proowner, oid, 'EXECUTE') LIMIT 1),
+                    -- NULL if an attach has replaced the function since our snapshot was taken.
+                    AND has_function_privilege(proowner, oid, 'EXECUTE') IS NOT FALSE LIMIT 1),
                 (SELECT relowner FROM pg_class
                   WHERE relname = wanted AND relnamespace = home
                     AND has_table_privilege(relowner, oid, 'SELECT')
