@@ -3,6 +3,8 @@
 #include <civetweb.h>
 #include <fmt/format.h>
 
+#include <future>
+
 #include "cli/web/access.hpp"
 
 namespace ql3::cli::web {
@@ -53,7 +55,9 @@ int serve_http_request(mg_connection* connection) noexcept {
       *static_cast<HttpServer::Handler*>(mg_get_request_info(connection)->user_data);
   Response response;
   try {
-    response = handler(read_http_request(connection));
+    const Request request = read_http_request(connection);
+    // Debian builds CivetWeb with thread stacks of 100 KiB, which the overview can exhaust.
+    response = std::async(std::launch::async, [&] { return handler(request); }).get();
   } catch (const HttpError& error) {
     response = {error.status, error.what(), {}, "text/plain"};
   } catch (const std::exception& error) {
