@@ -25,11 +25,23 @@ std::string quoted_for_shell(std::string_view text) {
   return word + "'";
 }
 
+// Values do not count: a database may be named keycloak.
+bool has_parameter_named_like(std::string_view dsn, std::string_view part) {
+  constexpr std::size_t none = std::string_view::npos;
+  for (std::size_t at = dsn.find(part); at != none; at = dsn.find(part, at + 1)) {
+    const std::size_t name_end = dsn.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_", at);
+    const std::size_t next = dsn.find_first_not_of(" \t\n\v\f\r", name_end);
+    if (next != none && dsn[next] == '=') return true;
+  }
+  return false;
+}
+
 bool dsn_may_hold_secret(std::string dsn) {
   for (char& c : dsn) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  for (const char* const part : {"pass", "pwd", "secret", "key", "token", "options", "%"}) {
-    if (dsn.find(part) != std::string::npos) return true;
+  for (const char* const part : {"pass", "pwd", "secret", "key", "token", "options"}) {
+    if (has_parameter_named_like(dsn, part)) return true;
   }
+  if (dsn.find('%') != std::string::npos) return true;  // a URI can encode any of these names
   const std::size_t at = dsn.rfind('@');
   return at != std::string::npos && dsn.find(':', dsn.find(':') + 1) < at;
 }
