@@ -17,6 +17,7 @@ from pathlib import Path
 
 import tap
 from presets.queues import GRAPHILE, QUEUES
+from queue_database import QueueDatabase
 from release import output
 from private_server import private_programs
 from watched import PROBE, TABLES, until
@@ -79,33 +80,32 @@ def create_template(server):
     owner.connection.close()
 
 
-class Deployment(contextlib.AbstractContextManager):
+class Deployment(QueueDatabase):
     def __init__(self, server, name, tree):
-        self.server, self.database, self.tree = server, name, tree
-        self.processes, self.live = [], []
+        super().__init__(server, name, template="queues")
+        self.tree, self.live = tree, []
         self.kinds = [queue.kind for queue in QUEUES] + [CUSTOM_KIND]
         self.state = SCRATCH / f"{name}_{next(numbers)}"
-        Session(dsn_of(server)).rows(f"CREATE DATABASE {name} OWNER app TEMPLATE queues")
-        self.db = Session(self.dsn(), options=f"-c search_path={SCHEMAS.replace(' ', '')}")
+        self.db = self.connect(options=f"-c search_path={SCHEMAS.replace(' ', '')}")
 
     def __exit__(self, failure, *_):
         for process in self.processes:
             if failure and process.output() not in ("", "working\n"):
                 tap.note(f"{process.args}\n{process.output()[-1000:]}".replace("\n", "\n# "))
-            process.end()
+        self.close()
 
     def dsn(self, user="app"):
         return dsn_of(self.server, user, self.database)
 
     def launch(self, command, **environment):
-        self.processes.append(Logged(command, env=environment))
-        return self.processes[-1]
+        return self.spawn(command, environment)
 
     def start(self, version, *words, dsn=None, state=None):
         return self.launch([version.program, *words], QL3_DSN=dsn or self.dsn(), QL3_STATE_DIR=state or self.state,
                            QL3_POSTGRES_BIN=private_programs(version.server_programs))
 
     def ql3(self, version, *words, codes=(0,), **options):
+        """Unlike the other fixtures, this one has two CLIs, so each call names a version."""
         process = self.start(version, *words, **options)
         status = process.wait(180)
         self.processes.remove(process)
