@@ -172,10 +172,13 @@ check-sources: deps-world pgroot tools releases ## every scenario with every sou
 check-silent-deaths: deps-world pgroot releases ## every event of --presume-dead with real processes, and more random schedules
 	@QL3_SAMPLE=all QL3_STRESS=full test/run silent_deaths virtual_clock
 
+check-upgrades: deps-world pgroot tools releases ## every rolling upgrade from every release; check-world has a sample
+	@QL3_STRESS=full test/run release_fleets
+
 check-mutants: deps-world pgroot ## put each fault of test/mutants into the presets, and expect its test to fail
 	@QL3_MUTANTS=all test/run mutants
 
-ONLY ?= mutants model sanitize portable package matrix silent-deaths sources
+ONLY ?= mutants model sanitize portable package matrix upgrades silent-deaths sources
 check-release: ## what check-world leaves out; a second run resumes (ONLY="mutants sanitize")
 	+@test/tools/check-release $(ONLY)
 
@@ -271,5 +274,5 @@ help: ## this list
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \
 	have-server uninstall uninstall-extension uninstall-client deps-lint deps-packages deps-world installcheck check-debian bench-standalone \
-	check-silent-deaths check-mutants check-release check-changed \
+	check-silent-deaths check-upgrades check-mutants check-release check-changed \
 	check-model check-sources check-deploy check-matrix check-installed check-package check-portable dist packages bundle release bench fuzz tools releases clean help
