@@ -82,6 +82,7 @@ void GuardedWatcher::record_fault(const std::string& cause) const noexcept {
 
 void GuardedWatcher::give_up(const std::string& cause) const noexcept {
   log::error("{}", cause);
+  end_reports();
   record_fault(cause);
   _exit(unreachable);
 }

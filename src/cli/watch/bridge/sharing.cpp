@@ -1,5 +1,8 @@
 #include "cli/watch/bridge/sharing.hpp"
 
+#include <atomic>
+#include <mutex>
+#include <shared_mutex>
 #include <utility>
 
 #include <fmt/format.h>
@@ -50,6 +53,16 @@ SELECT kind || ' probe', @watcher@, now(), false, NULL, NULL, 0, to_jsonb(scheme
   FROM json_to_recordset(@reports@) AS report (kind text, scheme text) WHERE scheme <> ''
     ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
 
+struct Reporting {
+  std::atomic<bool> has_ended = false;
+  std::shared_mutex in_flight;
+};
+
+Reporting& reporting() {
+  static Reporting state;
+  return state;
+}
+
 // The synchronizer reports an outage.
 void log_failed_exchange(const std::string& kind, const StoreError& error) {
   log::write(error.retryable() ? log::Rank::debug : log::Rank::warn,
@@ -62,6 +75,11 @@ void log_failed_exchange(const std::string& kind, const StoreError& error) {
 Clock::Time next_exchange(Clock::Time last) {
   static const Clock::Time origin = last - sharing_period;
   return last - (last - origin) % sharing_period + sharing_period;
+}
+
+void end_reports() {
+  reporting().has_ended = true;
+  const std::lock_guard wait(reporting().in_flight);
 }
 
 bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
@@ -151,7 +169,10 @@ void Sharing::exchange_group(const Group& group, const std::string& requested) {
       {"requested", call.argument(requested, "text[]")}};
   call.add(fill_script(read_shared_query, values));
   try {
+    std::shared_lock in_flight(reporting().in_flight);
+    if (reporting().has_ended) return;
     const Result shared = queue_.call(Scope::shared(source), call);
+    in_flight.unlock();  // load() uses the private server, whose errors lead to end_reports()
     for (int row = 0; Share * share : group) load(*share, shared, row++);
   } catch (const StoreError& error) {
     log_failed_exchange(source.kind, error);

@@ -74,6 +74,10 @@ class Sharing {
   std::map<std::string, Share> shares_;  // by kind
 };
 
+// Waits for a periodic report that is in flight, and prevents further ones from this process. One
+// that followed a fatal fault would show ql3 doctor a running watcher that has exited.
+void end_reports();
+
 // Marks the watcher as stopped, and tells ql3 doctor why. Returns false if the queue's database did
 // not respond.
 bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
