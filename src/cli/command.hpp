@@ -42,10 +42,9 @@ enum class UnderWatch {
   administer,       // the same, as the superuser, because it covers all kinds
   refresh_first,    // first waits for the watcher to read the queue
   refresh_briefly,  // the same, but the watcher's copy will do if that takes long or fails
-  change,  // like refresh_first, and waits afterwards until the queue's database has stored the
-           // change
-  change_at_once,  // waits only afterwards, so that a database that is down cannot delay it
-  unregister,      // connects to the queue's database, and removes the watcher's registration
+  change,           // like refresh_first, and then waits until the queue's database has the change
+  change_at_once,   // waits only afterwards, so that a database that is down cannot delay it
+  unregister,       // connects to the queue's database, and removes the watcher's registration
 };
 
 struct DatabaseUse {

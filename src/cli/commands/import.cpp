@@ -113,10 +113,9 @@ const Command import_command(
       add_database_options(app, options->database);
       app.footer(
           "The separator is a tab, a comma or a semicolon, and a header is optional. With tabs, "
-          "quotes "
-          "and spaces belong to the ID, unless the state is quoted too. The whole file is checked "
-          "first. "
-          "Each batch of 128 lines is then committed separately. Repeating an import is safe.\n"
+          "quotes and spaces belong to the ID, unless the state is quoted too. The whole file is "
+          "checked first. Each batch of 128 lines is then committed separately. Repeating an "
+          "import is safe.\n"
           "Example: ql3 import job states.tsv --reason migration");
       return
           [options] { return options->dry_run ? preview_import(*options) : import_jobs(*options); };

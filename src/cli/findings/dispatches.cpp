@@ -91,7 +91,7 @@ Finding without_queue(const DispatchFacts& facts) {
   return advisory(
       warning("no_queue",
               fmt::format("table {} looks like a job table, and is not set up", facts.job_table),
-              "if it is one, run ql3 watch, which suggests its options"));
+              "if it is one, run ql3 setup, which suggests its options"));
 }
 
 Finding unpermitted_dispatches(const DispatchGroup& group) {

@@ -105,7 +105,7 @@ void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
   if (failure.empty()) {
     if (!differs_from_default(url)) return;
     log::warn(
-        "using libpq's default database, and not DATABASE_URL as ql3 watch and ql3 doctor "
+        "using libpq's default database, and not DATABASE_URL as ql3 setup and ql3 doctor "
         "do; QL3_DSN overrides both");
     return;
   }

@@ -154,8 +154,7 @@ Queue configure_queue(Connection& connection, const AttachRequest& request, Queu
   if (const std::string role = other_creator(connection, queue); !role.empty()) {
     log::warn(
         "{} may create functions in schema \"{}\", and could make ql3 run them as role \"{}\"; "
-        "revoke "
-        "that privilege, or use --objects own-schema",
+        "revoke that privilege, or use --objects own-schema",
         role, queue.schema, queue.owner);
   }
   return queue;
@@ -244,7 +243,7 @@ void require_room_for(std::size_t queues) {
   if (queues <= static_cast<std::size_t>(sources_max)) return;
   throw std::invalid_argument(
       fmt::format("ql3 supports {} queues in a database, and this would make {}; nothing was "
-                  "installed. Detach a queue, or select some with ql3 watch --kind",
+                  "installed. Detach a queue, or select some with --kind",
                   sources_max, queues));
 }
 

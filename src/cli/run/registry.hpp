@@ -141,7 +141,6 @@ class Registry {
   virtual std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
-  // `name` is one of the fixed names of restarts.cpp.
   void report_candidates(TableGroup tables, std::span<const LostCandidate> lost);
   bool is_fenced(const std::string& table);
   // The time since the worker last took a job, up to `longest`; zero if it may have one.

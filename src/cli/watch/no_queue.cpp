@@ -27,8 +27,8 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
   }
   std::string hint =
       "Check that this is the queue's database, and that its migrations have run. For your own "
-      "table, pass --table, --running and "
-      "--requeue; for a view, pass --kind, --view and --transition.";
+      "table, pass --table, --running and --requeue; for a view, pass --kind, --view and "
+      "--transition.";
   const std::vector<std::string> guesses =
       presets::guess_commands(connection_to(request.database), request.command());
   if (!guesses.empty() && log::is_on_terminal()) {
