@@ -243,7 +243,7 @@ void require_room_for(std::size_t queues) {
   if (queues <= static_cast<std::size_t>(sources_max)) return;
   throw std::invalid_argument(
       fmt::format("ql3 supports {} queues in a database, and this would make {}; nothing was "
-                  "installed. Detach a queue, or select some with --kind",
+                  "installed. Detach a queue, or select some with ql3 setup --kind",
                   sources_max, queues));
 }
 
