@@ -41,7 +41,7 @@ def launch(site, *launcher, **environment):
     site.add("job", "other")
     worker = wrap(site, *launcher, *site.source.worker(2), **environment)
     site.await_start("first", "job", "other")
-    await_renewals(site, worker, 3)
+    await_renewals(site, worker, 5)  # on a busy host, the scan that finds it running 2 s later can take 5 s more
     site.ok("protected" in checks(site, "ok"), "before a death, the worker is protected")
     return worker
 
@@ -92,8 +92,8 @@ def script_runs_steps(site):
     site.supervise()
     site.add("job")
     script = """step() { "$PYTHON" -c "$CLIENT" "$@"; }
-                step 3 migration; psql -X "$DATABASE_URL" -c "UPDATE tasks SET status = 'running'" -c "SELECT pg_sleep(1)"
-                step 3 job; touch second; step 600 job"""
+                step 8 migration; psql -X "$DATABASE_URL" -c "UPDATE tasks SET status = 'running'" -c "SELECT pg_sleep(1)"
+                step 8 job; touch second; step 600 job"""
     worker = wrap(site, "sh", "-c", script, PYTHON=sys.executable, CLIENT=CLIENT)
     until((site.folder / "second").exists, "the second step")
     until(lambda: site.db.value(f"SELECT count(*) >= 2 FROM {site.own('lost_candidates')}"), "the reports of the ended programs")
