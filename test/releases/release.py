@@ -2,12 +2,14 @@
 
 import atexit
 import os
+import random
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import psycopg2
+from sample import SAMPLE
 from tap import ROOT, Throwaway, link_or_copy
 
 HERE = Path(__file__).parent
@@ -40,6 +42,13 @@ def released_commits():
             print(f"1..0 # SKIP release {commit} is not in this checkout's history: run git fetch --unshallow --tags")
             sys.exit(0)
     return os.environ.get("QL3_RELEASES", "").split() or listed
+
+
+def sampled(commits):
+    """The latest of these releases, and an earlier one that changes with each commit. QL3_STRESS=full selects all."""
+    if os.environ.get("QL3_STRESS") == "full" or os.environ.get("QL3_RELEASES"):
+        return commits
+    return [random.Random(SAMPLE).choice(commits[:-1]), commits[-1]]
 
 
 def build(commit):
