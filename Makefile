@@ -179,7 +179,7 @@ check-mutants: deps-world pgroot ## put each fault of test/mutants into the pres
 	@QL3_MUTANTS=all test/run mutants
 
 COVERED ?= presets presets_damage presets_guards presets_identity presets_requeue presets_rules table_attach table_columns \
-	table_guards table_rewrites virtual_clock run_sql run_stop_sql reasons on_recovery sources
+	table_guards table_records table_rewrites virtual_clock run_sql run_stop_sql reasons on_recovery sources
 check-coverage: deps-world pgroot tools releases ## list the PL/pgSQL statements of the presets that no test reaches (COVERED="virtual_clock")
 	@rm -rf build/coverage && mkdir build/coverage
 	@QL3_COVERAGE='$(CURDIR)/build/coverage' test/run $(COVERED)

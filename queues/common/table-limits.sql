@@ -57,9 +57,6 @@ DECLARE
   ql3_next numeric;
 BEGIN
   SELECT ql3_row AS whole INTO ql3_job FROM ql3_home.find_row(NULL::ql3_queue.jobs, ql3_id, ql3_keys) AS ql3_row;
-  IF NOT FOUND THEN
-    RETURN NULL;
-  END IF;
   FOR ql3_limit IN
     SELECT * FROM ql3_home.counter_limits()
      WHERE ql3_is_requeued = (columns && ql3_home.requeue_columns())

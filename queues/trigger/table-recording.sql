@@ -106,9 +106,6 @@ BEGIN
     IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
       callers_timeout := pg_catalog.current_setting('lock_timeout');
       unused := pg_catalog.set_config('lock_timeout', '100ms', true);
-      IF pg_catalog.current_setting('ql3_cache.batch', true) OPERATOR(pg_catalog.<>) '' THEN
-        PERFORM ql3_home.record_batch(TG_RELID);
-      END IF;
       unused := ql3_home.record_change(change, job_id, job_keys, writer, OLD.xmin, NEW.xmin, OLD, NEW, TG_ARGV[0]);
       unused := pg_catalog.set_config('lock_timeout', callers_timeout, true);
       unused := ql3_home.count_record(progress);

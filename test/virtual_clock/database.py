@@ -24,8 +24,16 @@ STUBS = {
     "pg_sleep(float8)": ("void", "set_config('sim.slept', '1 min', true)"),
     "pg_postmaster_start_time()": ("timestamptz STABLE", "to_timestamp(current_setting('sim.started')::float8)"),
     "pg_backend_pid()": ("integer STABLE", "current_setting('sim.pid')::integer"),
-    "pg_terminate_backend(integer)": ("boolean", "pg_notify('terminated', $1::text) IS NOT NULL"),
+    "pg_terminate_backend(integer)": ("boolean", "public.terminate($1)"),
 }
+TERMINATE = """
+CREATE FUNCTION terminate(pid integer) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('sim.sessions')::jsonb @> jsonb_build_array(jsonb_build_object('pid', pid, 'is_protected', true)) THEN
+    RAISE insufficient_privilege;
+  END IF;
+  RETURN pg_notify('terminated', pid::text) IS NOT NULL;
+END $$"""
 ACTIVITY = """
 ALTER VIEW pg_catalog.pg_stat_activity RENAME TO real_stat_activity;
 CREATE VIEW pg_catalog.pg_stat_activity AS
@@ -54,6 +62,7 @@ class Database(Session):
         options += () if "--fail" in options else FAIL
         self.dsn = dsn_of(server(), database=name)
         super().__init__(self.dsn)
+        self.rows(TERMINATE)
         for signature, (result, body) in STUBS.items():
             function = signature.partition("(")[0]
             self.rows(f"ALTER FUNCTION pg_catalog.{function} RENAME TO real_{function};"

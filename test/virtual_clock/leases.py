@@ -1,6 +1,7 @@
 """Exits and leases: when an incarnation is evidence of a death, and for which attempts."""
 
 import contextlib
+import json
 
 import psycopg2.errors
 from database import HOME
@@ -69,6 +70,33 @@ def exit_waits_for_an_open_transaction(world, route):
     world.close(victim.worker_sessions)
     world.wait(3)
     assert world.requeued, "the job is requeued once the session has ended"
+
+
+@case(variants=[("before",), ("after",)])
+def pooled_transaction_outlasts_the_exit(world, began):
+    victim = world.start("locks", route="pooler").take(1)
+    world.start()
+    [session] = victim.worker_sessions
+    session["name"] += " - 10.0.0.7:40312"
+    session["used"] += 60 * (began == "after")
+    victim.exit(closes_sessions=False)
+    world.wait(5)
+    is_ended = began == "before"
+    assert (bool(world.terminated), bool(world.requeued)) == (is_ended, is_ended), "only a transaction from before the exit is the worker's"
+
+
+@case()
+def renewal_survives_a_crash(world):
+    host = world.start(freezes=True)
+    with world.transaction(f"SET LOCAL synchronous_commit = off; SELECT {HOME}_incarnation_renew(%s, true)", host.tag) as session:
+        assert session.rows("SHOW synchronous_commit") == [("local",)], "its commit is synchronous"
+
+
+@case()
+def renewal_without_a_row(world):
+    host = world.start(freezes=True)
+    world.rows(f"DELETE FROM {HOME}_incarnations")
+    assert host.call("renew", True) == [("missing",)], "the wrapper is not told that it has a lease"
 
 
 @case()
@@ -165,3 +193,25 @@ def pruning_keeps_needed_rows(world):
     world.skip(3 * 3600)
     world.rows(f"SELECT {HOME}_incarnation_prune()")
     assert world.state(1) == "exited" and not idle.column("id"), "only the exit that no job names is deleted"
+
+
+@case(variants=[("children", True, [], json.dumps([{"is_session": True, "pid": 0, "age": 0}])),
+                ("candidates", json.dumps([[60_000, 0, 0, True]]))])
+def pruning_keeps_needed_reports(world, report, *arguments):
+    busy, idle = world.start().take(1), world.start()
+    for host in (busy, idle):
+        host.call(report, *arguments)
+    world.skip(4 * 3600)
+    world.wait(5)
+    world.rows(f"SELECT {HOME}_incarnation_prune()")
+    kept = world.rows(f"SELECT count(*) FROM (SELECT FROM {HOME}_child_exits UNION ALL SELECT FROM {HOME}_lost_candidates) AS kept")
+    assert (world.state(1), kept) == ("child_missing", [(1,)]), "only the report that concerns no job is deleted"
+
+
+@case()
+def wrapper_of_1_5_0_reports_a_restarter(world):
+    host = world.start().take(1)
+    world.wait(5)
+    host.call("restarter", "supervisord", 1000)
+    host.take(2)
+    assert (world.state(1), world.state(2)) == ("child_missing", "running"), "the earlier job is in doubt"

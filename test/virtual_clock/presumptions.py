@@ -1,9 +1,11 @@
 """--presume-dead: which deaths are recovered and when, and which disturbances cost nothing."""
 
 import functools
+from concurrent.futures import ThreadPoolExecutor
 
 from database import HOME
 from simulation import Host, T, case
+from tap import until
 
 
 class Cast:
@@ -124,6 +126,16 @@ def host_lost_in_a_statement(_, cast):
     scene.victim.worker_sessions[0]["waits"] = True
     scene.victim.pause()
     scene.expect_rerun("silent")
+
+
+@case()
+def host_lost_with_a_session_that_no_witness_may_end(world):
+    scene = Cast(world, several=True, habit="locks")
+    scene.victim.worker_sessions[0]["is_protected"] = True
+    scene.victim.pause()
+    scene.expect_rerun("silent")
+    world.wait(5)
+    assert not world.terminated and not any(peer.witness_at for peer in scene.peers), "the witnesses go on, and do not hurry"
 
 
 def recover_despite(world, scene, disturbance, every):
@@ -315,6 +327,23 @@ def other_modes_are_never_presumed(_, cast):
     cut_off(cast(patience=None), 45)
 
 
+@case()
+def witness_was_held_up(world):
+    def take_turn():
+        before = scene.victim.column("presumed_at")
+        stale.call("turn", True)
+        assert scene.victim.column("presumed_at") == before, "a turn that comes long after its renewal presumes nothing"
+        return Host.take_turn(peer)
+    stale = Host(world)
+    scene = Cast(world, several=False).with_witness()
+    [peer] = scene.peers
+    peer.take_turn = take_turn
+    scene.victim.pause()
+    world.wait(T - 10)
+    stale.pause()
+    scene.expect_rerun("silent", (7, 15))
+
+
 # Full servers
 
 @row
@@ -452,6 +481,27 @@ def verdict_arrives_after_the_return(world, cast):
     victim.resume()
     world.wait(3)
     assert not world.transition(job, ended="presumed"), "the late verdict changes nothing"
+
+
+@case()
+def renewal_commits_during_the_verdict(world):
+    victim = presumed(world, Cast(world, several=True))
+    job = world.listed()[1]
+    renewal = f"SELECT {HOME}_incarnation_attend(%s, false, '{T} s', true, true, true)"
+    with ThreadPoolExecutor() as pool, world.transaction(renewal, victim.tag) as session:
+        verdict = pool.submit(world.transition, job, ended="presumed")
+        until(lambda: verdict.done() or session.rows("SELECT 1 FROM pg_locks WHERE NOT granted"), "the verdict's wait")
+    assert not verdict.result() and world.status(1) == "running", "the wrapper was told that it may go on, so its job stays"
+
+
+@case()
+def wrapper_returns_during_a_turn(world):
+    scene = Cast(world, several=True)
+    victim = presumed(world, scene)
+    victim.resume()
+    world.wait(3)
+    victim.call("doomed", [victim.worker_sessions[0]["pid"]])
+    assert victim.column("open_sessions") is None, "its sessions are not noted for termination"
 
 
 @row

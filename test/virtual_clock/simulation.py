@@ -3,6 +3,7 @@
 Host follows src/cli/run/renewer.cpp and duties.cpp. The C++ itself, locks and poolers need real processes.
 """
 
+import contextlib
 import itertools
 import json
 import random
@@ -145,7 +146,7 @@ class Host:
             self.release()
 
     def take_turn(self):
-        [(wait_ms, needs_entry, _)] = self.call("turn", not self.is_old)
+        [(wait_ms, needs_entry, _)] = [(*self.call("witness")[0], False, None)] if self.is_old else self.call("turn", True)
         self.witness_at = self.world.now + max(wait_ms / 1000, 0.25) if wait_ms is not None and wait_ms < 2000 else None
         self.due = self.witness_at or self.due
         return needs_entry
@@ -227,6 +228,17 @@ class World:
             else:
                 self.has_news = True
         return rows
+
+    @contextlib.contextmanager
+    def transaction(self, statement, *values):
+        """Another session has made this statement, and commits afterwards. Yields that session."""
+        session = self.real_session()
+        session.rows("BEGIN")
+        self.rows(statement, *values, through=session)
+        try:
+            yield session
+        finally:
+            session.rows("COMMIT")
 
     # Jobs
 

@@ -87,3 +87,14 @@ def request_expires(world):
     world.skip(31)
     world.wait(3)
     assert not host.stops and world.stop_call("progress", request)["result"] == "expired", "a wrapper that returns late is not stopped"
+
+
+@limited
+def request_is_stale(world):
+    host = world.start().take(1).take(2)
+    finished, young = world.listed().values()
+    host.finish(1)
+    assert world.stop_call("automatic", young)["result"] == "stale", "a job within the limit stops no worker"
+    assert world.stop_call("check", finished) == {"result": "stale"}, "nor would a finished one, or fence it"
+    world.wait(5)
+    assert not host.stops, "the worker goes on"

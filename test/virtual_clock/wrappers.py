@@ -2,6 +2,7 @@
 
 import signal
 
+import psycopg2
 from database import HOME
 from simulation import Host, case
 
@@ -129,6 +130,29 @@ def turn_passes_on(world):
     start(world)
     assert world.status(1) == "running", "only one wrapper has the turn"
     assert world.wait(60, lambda: world.status(1) == "queued") < 8, "another one gets it after 5 s"
+
+
+@case(*ALONE, variants=(("SELECT FROM {}_recovery FOR UPDATE",), ("LOCK {}_recovery",)))
+def turn_is_locked(world, lock):
+    start(world).take(2)
+    Host.exit(start(world).take(1))
+    with world.transaction(lock.format(HOME)):
+        world.wait(5)
+    assert (world.status(1), world.state(2)) == ("running", "running"), "the wrapper gets no turn, and still renews"
+    assert world.wait(60, lambda: world.status(1) == "queued") < 3, "it recovers the job afterwards"
+
+
+@case(*ALONE, variants=(("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ", "25000"), ("DELETE FROM ql3_watch_public.ql3_watch_sources", "55000")))
+def check_is_refused(world, obstacle, sqlstate):
+    """An old snapshot would hide a takeover, and without its row a kind could not be paused."""
+    wrapper, refusal = start(world), None
+    Host.exit(start(world).take(1))
+    with world.transaction(obstacle) as session:
+        try:
+            world.rows(f"SELECT {HOME}_incarnation_recover(%s)", wrapper.tag, through=session)
+        except psycopg2.Error as error:
+            refusal = error.pgcode
+    assert (refusal, world.status(1)) == (sqlstate, "running"), "the check fails, and requeues nothing"
 
 
 @case(*ALONE)

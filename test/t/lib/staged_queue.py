@@ -82,6 +82,7 @@ class StagedQueue:
         return set(self.ask(OBJECTS))
 
     def start(self, *words, user="app"):
+        sql_coverage.collect(self.stage, self.database)  # a function that is replaced loses its counts
         return self.stage.start(*words, "--dsn", self.stage.dsn(user, database=self.database))
 
     def ql3(self, *words, user="app", check=True):
