@@ -220,7 +220,7 @@ check-installed: ## regression, isolation, documentation and switchover demo aga
 
 # Needs what check-debian needs, and two gigabytes. KEEP=1 keeps roots and packages.
 check-package: dist ## Debian packages of HEAD in clean chroots: build, rebuild, lintian, install, use, upgrade, purge
-	@test/package/run
+	@tools/install-deps test/matrix/deps.txt && test/package/run
 
 check-portable: deps-world ## the files of `make packages`: install them, recover jobs, and run the regression suite
 	+@$(again) $(parallel) pgroot tools
