@@ -296,6 +296,13 @@ BEGIN
       END;
     END IF;
   END LOOP;
+  FOR object IN
+    SELECT s.oid::regclass AS identity
+      FROM pg_depend AS d JOIN pg_class AS s ON (s.tableoid, s.oid, s.relkind) = (d.classid, d.objid, 'S')
+     WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = ANY (tables)
+  LOOP
+    EXECUTE format('GRANT ALL ON SEQUENCE %s TO CURRENT_USER', object.identity);
+  END LOOP;
   PERFORM set_config('ql3_preset.grants', grants::text, true),
           set_config('ql3_preset.old_tables', tables::text, true);
 

@@ -305,6 +305,13 @@ BEGIN
       END;
     END IF;
   END LOOP;
+  FOR object IN
+    SELECT s.oid::regclass AS identity
+      FROM pg_depend AS d JOIN pg_class AS s ON (s.tableoid, s.oid, s.relkind) = (d.classid, d.objid, 'S')
+     WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = ANY (tables)
+  LOOP
+    EXECUTE format('GRANT ALL ON SEQUENCE %s TO CURRENT_USER', object.identity);
+  END LOOP;
   PERFORM set_config('ql3_preset.grants', grants::text, true),
           set_config('ql3_preset.old_tables', tables::text, true);
 
@@ -3046,9 +3053,6 @@ DECLARE
   ql3_next numeric;
 BEGIN
   SELECT ql3_row AS whole INTO ql3_job FROM ql3_queue_jobs.ql3_jobs_find_row(NULL::"public"."jobs", ql3_id, ql3_keys) AS ql3_row;
-  IF NOT FOUND THEN
-    RETURN NULL;
-  END IF;
   FOR ql3_limit IN
     SELECT * FROM ql3_queue_jobs.ql3_jobs_counter_limits()
      WHERE ql3_is_requeued = (columns && ql3_queue_jobs.ql3_jobs_requeue_columns())
@@ -3797,9 +3801,6 @@ BEGIN
     IF progress OPERATOR(pg_catalog.<>) 'proven' THEN
       callers_timeout := pg_catalog.current_setting('lock_timeout');
       unused := pg_catalog.set_config('lock_timeout', '100ms', true);
-      IF pg_catalog.current_setting('ql3_preset.worker_0_batch', true) OPERATOR(pg_catalog.<>) '' THEN
-        PERFORM ql3_queue_jobs.ql3_jobs_record_batch(TG_RELID);
-      END IF;
       unused := ql3_queue_jobs.ql3_jobs_record_change(change, job_id, job_keys, writer, OLD.xmin, NEW.xmin, OLD, NEW, TG_ARGV[0]);
       unused := pg_catalog.set_config('lock_timeout', callers_timeout, true);
       unused := ql3_queue_jobs.ql3_jobs_count_record(progress);
