@@ -1,9 +1,11 @@
 """Three PostgreSQL nodes run by Patroni on one etcd, on loopback, and their accidents."""
 
 import base64
+import contextlib
 import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import socket
@@ -20,6 +22,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 CALLBACK = os.environ.get("QL3_HA_CALLBACK", os.path.join(ROOT, "examples/patroni/ql3-patroni-confirm"))
 PROGRAMS = ("/usr/bin/patroni", "/usr/bin/etcd", "/usr/bin/etcdctl")
 PREFIX = "/service/ql3"
+PATRONI_LINE = re.compile(r"\S+ \S+,\d+ [A-Z]+: ")
+ROUTINE = re.compile("no action|Lock owner")
 
 # Short times: what is tested is the order of events, not their distance.
 SETTINGS = {"ttl": 8, "loop_wait": 1, "retry_timeout": 3, "master_start_timeout": 0, "maximum_lag_on_failover": 1 << 30,
@@ -203,6 +207,16 @@ class Node:
             except ProcessLookupError:
                 pass
 
+    @contextlib.contextmanager
+    def without_restart(self):
+        """Patroni restarts a crashed primary in place if the standby's Patroni takes 2 s to respond. It gives up the leader
+        key if that start fails, as it does with these permissions."""
+        os.chmod(self.data, 0o777)
+        try:
+            yield
+        finally:
+            os.chmod(self.data, 0o700)
+
     def kill_manager(self):
         """Patroni dies and leaves its server running, alone and still writable."""
         if self.process and self.process.poll() is None:
@@ -344,6 +358,15 @@ class Cluster:
 
     def callback(self, node, word, prefix=PREFIX):
         return self.etcd.script(node.name, prefix, f"host=127.0.0.1 port={node.port} user=postgres dbname=postgres", word)
+
+    def last_events(self, count=20):
+        """What each Patroni has logged last, apart from its routine."""
+        found = []
+        for node in self.nodes:
+            with open(f"{self.place.dir}/{node.name}.log", encoding="utf-8", errors="replace") as file:
+                events = [line.rstrip()[:200] for line in file if PATRONI_LINE.match(line) and not ROUTINE.search(line)]
+            found += [f"{node.name}: {line}" for line in events[-count:]]
+        return found
 
     def stop(self):
         for node in self.nodes:
