@@ -209,8 +209,8 @@ class Node:
 
     @contextlib.contextmanager
     def without_restart(self):
-        """Patroni restarts a crashed primary in place if the standby's Patroni takes 2 s to respond. It gives up the leader
-        key if that start fails, as it does with these permissions."""
+        """A crashed primary restarts and wins the election if the standby's Patroni is a few seconds late. PostgreSQL does
+        not start with these permissions."""
         os.chmod(self.data, 0o777)
         try:
             yield
