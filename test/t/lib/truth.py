@@ -183,10 +183,13 @@ def commands_fault(world):
 
 def settled(find_fault, world, limit):
     """The fault, if it outlasts the time that a wrapper's lease and a watcher's next report take."""
+    fault = find_fault(world)
+    # On a busy machine, one comparison can take longer than the limit, and a job can change state during it.
     deadline = time.monotonic() + limit
     pause = 0.5
-    while (fault := find_fault(world)) and time.monotonic() < deadline:
+    while fault and time.monotonic() < deadline:
         time.sleep(pause := min(pause * 2, 5))
+        fault = find_fault(world)
     return fault
 
 
