@@ -50,7 +50,7 @@ class Walk:
         for tx, change, old in reversed(self.steps):
             for verdict in tx.of("judgements", "INSERT"):
                 row = verdict.row
-                if change.table == "run_recovery_controls" and old and old["state"] == "claimed" and row["result"] != "expired" \
+                if change.table == "run_recovery_controls" and old and old.get("state") == "claimed" and row["result"] != "expired" \
                         and (row["kind"], row["id"]) == (change.row["kind"], change.row["id"]) \
                         and change.row["state"] != "claimed" and wanted(change.row, old, row):
                     return tx, change, old, verdict
@@ -226,7 +226,8 @@ def known_outcome(walk):
 
 
 def fenced_judgement(walk):
-    tx, _, _ = walk.find(DISPATCHES, lambda new, old: old and new["judged_outcome"] and not old["judged_outcome"])
+    """A later claim may free an unsent attempt without a judgement, so that outcome is no place for this breach."""
+    tx, _, _ = walk.find(DISPATCHES, lambda new, old: old and new["judged_outcome"] not in (None, "not_sent") and not old["judged_outcome"])
     tx.changes = [c for c in tx.changes if c.table != "judgements"]
 
 
