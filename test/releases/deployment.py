@@ -46,12 +46,12 @@ class Worker:
 
     def kill(self):
         os.kill(self.process.tree()[-1], signal.SIGKILL)
-        self.process.wait(90)
+        self.process.wait(tap.DEADLINE)
 
     def vanish(self):
         """The wrapper dies too, and records no exit."""
         vanish(self.process.tree())
-        self.process.wait(90)
+        self.process.wait(tap.DEADLINE)
 
 
 def create_template(server):
@@ -107,7 +107,7 @@ class Deployment(QueueDatabase):
     def ql3(self, version, *words, codes=(0,), **options):
         """Unlike the other fixtures, this one has two CLIs, so each call names a version."""
         process = self.start(version, *words, **options)
-        status = process.wait(180)
+        status = process.wait(tap.DEADLINE)
         self.processes.remove(process)
         assert status in codes, f"{version.name}: ql3 {words} exited with {status}: {process.output()}"
         return process.output()
@@ -118,11 +118,11 @@ class Deployment(QueueDatabase):
         process = self.start(version, *words, **options)
         # On a loaded server, the upgrade of each preset may be retried for a minute.
         tap.until(lambda: any(word in process.output() for word in ("pass 1:", "first check ")) or process.poll() is not None,
-                  "the first pass", limit=90 * len(self.kinds), pause=0.2)
+                  "the first pass", pause=0.2)
         assert process.poll() is None, f"{version.name}: ql3 {words} exited: {process.output()[-1000:]}"
         yield process
         process.terminate()
-        assert process.wait(90) == 0, process.output()
+        assert process.wait(tap.DEADLINE) == 0, process.output()
         self.processes.remove(process)
 
     def watching(self, version, *words, **options):

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import psycopg2
 from sample import SAMPLE
-from tap import ROOT, Throwaway, link_or_copy
+from tap import DEADLINE, ROOT, Throwaway, link_or_copy
 
 HERE = Path(__file__).parent
 PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
@@ -19,7 +19,7 @@ WORK = Path(os.environ.get("QL3_TMP", f"{ROOT}/build/t"))
 PG_CONFIG = f"/{os.readlink(PGROOT / 'bin')}/pg_config"
 
 
-def attempt(*command, stdin="", timeout=900, **options):
+def attempt(*command, stdin="", timeout=3 * DEADLINE, **options):
     return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=timeout, check=False, **options)
 
 

@@ -14,6 +14,7 @@ import psycopg2
 from release import build_cli
 from rig import RENEWED, T, new_server, until
 from rows import ROWS, log_in_through_set_role, rotate_password, row
+from tap import DEADLINE
 from wrapped import Session, dsn_of, send
 
 
@@ -325,7 +326,7 @@ def login_allowed_before_the_retry(rig):
 
 def warnings_of_doctor(rig):
     doctor = rig.launch("--log-level", "error", "doctor", "--json")
-    doctor.wait(150)
+    doctor.wait(DEADLINE)
     return [each["text"] for each in json.loads(doctor.output())["findings"] if each["check"] == "wrapper_locked_out"]
 
 

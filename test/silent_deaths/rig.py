@@ -13,6 +13,7 @@ import psycopg2
 import truth
 from queue_database import QueueFixture
 from server import Server
+from tap import DEADLINE
 from tcp_proxy import TcpProxy
 from wrapped import PROGRAM, Logged, Session, dsn_of, send, start_pooler, stopped, vanish
 from wrapped import until as wait_until
@@ -299,4 +300,4 @@ class Rig(QueueFixture):
                    f'the job runs again, by the rule "{rule}"')
 
     def expect_killed(self):
-        self.check(self.victim.wait(90) == 137 and "it was presumed dead" in self.victim.output(), "the wrapper kills its worker")
+        self.check(self.victim.wait(DEADLINE) == 137 and "it was presumed dead" in self.victim.output(), "the wrapper kills its worker")

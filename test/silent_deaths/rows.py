@@ -10,6 +10,7 @@ from pathlib import Path
 from probe_server import make_certificate
 from release import build_cli
 from rig import INCARNATIONS, T, new_server, servers_lock, until
+from tap import DEADLINE
 from wrapped import PROGRAM, Logged, Session, send
 
 ROWS = {}
@@ -483,7 +484,7 @@ def handed_to_a_daemon(rig):
         [PROGRAM, "run", "--presume-dead", f"{T}s", "--dsn", rig.dsn(rig.own_route), "--",
          "sh", "-c", 'echo "$PGAPPNAME" >fifo; until [ -e started ]; do sleep 0.1; done'], cwd=rig.folder))
     rig.peers = [daemon]
-    rig.victim.wait(90)
+    rig.victim.wait(DEADLINE)
     rig.check(rig.value(f"SELECT presume_after IS NULL AND ended_at IS NULL FROM {INCARNATIONS}"), "the wrapper withdraws its consent")
 
 

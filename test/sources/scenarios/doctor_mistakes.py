@@ -4,6 +4,7 @@ import itertools
 import socket
 
 from suite import only, scenario, until
+from tap import DEADLINE
 from wrapped import Session, dsn_of, start_pooler
 
 PRESUME = ("--presume-dead", "60s")
@@ -37,7 +38,7 @@ def expect_failure(site, check, fix):
 
 def expect_correction(site, **environment):
     run_short_job(site, **environment)
-    site.ok(until(lambda: not failures(site), "the correction", limit=60, pause=0.5), "it passes with the fix")
+    site.ok(until(lambda: not failures(site), "the correction", pause=0.5), "it passes with the fix")
 
 
 @scenario(real_libraries)
@@ -82,9 +83,9 @@ def preset_is_damaged_or_unwatched(site):
     start(site)
     run_short_job(site)
     site.supervisor.terminate()
-    site.supervisor.wait(90)
-    site.ok(until(lambda: "no_watcher" in failures(site), "the missing watcher", limit=60, pause=0.5), "a stopped watcher is named")
+    site.supervisor.wait(DEADLINE)
+    site.ok(until(lambda: "no_watcher" in failures(site), "the missing watcher", pause=0.5), "a stopped watcher is named")
     site.db.rows(f"ALTER TABLE {site.source.table} DISABLE TRIGGER ql3_taken")
     site.has(failures(site).get("preset_damaged", ""), "ql3 attach --preset", "a disabled trigger is named at once, with its fix")
     site.supervise()
-    site.ok(until(lambda: not failures(site), "the correction", limit=60, pause=0.5), "it passes with the fixes")
+    site.ok(until(lambda: not failures(site), "the correction", pause=0.5), "it passes with the fixes")

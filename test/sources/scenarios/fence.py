@@ -13,6 +13,7 @@ from presets.queues import QUEUES
 from release import build_cli
 from suite import needs_trigger, only, only_tables, scenario, send, until
 from suite.sessions import WRITES, SessionWorker
+from tap import DEADLINE
 from wrapped import start_pooler
 
 from scenarios.findings import checks
@@ -169,7 +170,7 @@ def late_run(site, *endings):
                     "the end of the late run")
     site.has(refusal[0], "because an operator requeued it", "the server's log has the worker and the reason")
     send(keeper, signal.SIGCONT)
-    site.ok(first.wait(120) != 0, "the wrapper exits with a failure, so that its manager restarts it")
+    site.ok(first.wait(DEADLINE) != 0, "the wrapper exits with a failure, so that its manager restarts it")
     for ending in endings:
         (site.folder / f"job.{ending}").unlink()
     site.same((site.state("job"), site.listed("job", "incarnation"), site.starts("next")),
@@ -203,7 +204,7 @@ def forced_worker_is_stopped(site):
             "the confirmation announces the stop, and lists the other jobs", plan)
     force(site)
     site.same(site.state("job"), "waiting", "the job is requeued at once")
-    site.ok(first.wait(120) != 0, "the worker is stopped")
+    site.ok(first.wait(DEADLINE) != 0, "the worker is stopped")
     (site.folder / "job.finish").touch()
     others_run_again(site, others)
 

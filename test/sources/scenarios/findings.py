@@ -8,6 +8,7 @@ from suite.sessions import WRITES, SessionWorker
 from suite.site import Site
 
 from scenarios.doctor import DUE, WAITING, make_due
+from tap import DEADLINE
 
 
 def checks(site, level, *words):
@@ -138,7 +139,7 @@ def death_without_a_supervisor(site):
     victim = site.hold("victim", "lost")
     site.await_renewal(site.hold("survivor", "kept", options=("--presume-dead", "60s")))
     supervisor.terminate()
-    supervisor.wait(90)
+    supervisor.wait(DEADLINE)
     victim.kill()
     until(lambda: "no_watcher" in checks(site, "fail"), "the supervisor's absence")
     said = site.ql3("doctor", codes=(1,))

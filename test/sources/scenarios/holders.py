@@ -4,6 +4,7 @@ import re
 
 from suite import PROGRAM, only_tables, scenario, until
 from suite.sessions import WRITES, SessionWorker
+from tap import DEADLINE
 
 
 def taken(site, *jobs, attach=()):
@@ -25,7 +26,7 @@ def kill(site, worker):
 
 
 def needs_attention(site, advice):
-    return until(lambda: advice in site.ql3("status"), "the advice in ql3 status") and site.start(PROGRAM, "status", "--check").wait(120) == 1
+    return until(lambda: advice in site.ql3("status"), "the advice in ql3 status") and site.start(PROGRAM, "status", "--check").wait(DEADLINE) == 1
 
 
 def advice(site, job):

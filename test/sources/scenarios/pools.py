@@ -6,6 +6,7 @@ from pathlib import Path
 
 from suite import PROGRAM, only, scenario, send, until
 from suite.site import Worker
+from tap import DEADLINE
 from wrapped_queue import INSTALLED
 
 POOL = Path(__file__).parents[1] / "suite/pool_worker.py"
@@ -106,7 +107,7 @@ def unnamed_child_needs_attention(site):
     site.has(site.ql3("status", "--check", codes=(1,)), "--stop-worker", "status suggests a stop")
     site.same((site.listed("kept", "incarnation_state"), site.state("lost")), (("running",), "running"),
               "the other job stays alive, and nothing is requeued")
-    site.same(site.stop_worker("lost", "0s").wait(90), 0, "the stop succeeds")
+    site.same(site.stop_worker("lost", "0s").wait(DEADLINE), 0, "the stop succeeds")
     site.await_state("lost", "waiting")
 
 

@@ -6,6 +6,7 @@ import urllib.request
 
 from river_site import PROCESS
 from suite import PROGRAM, needs_slots, only, scenario, send, until
+from tap import DEADLINE
 
 PRESUME = ("--presume-dead", "12s")
 # On the watcher's own host, the process probe would see a worker of Solid Queue, and evidence outranks a presumption.
@@ -53,7 +54,7 @@ def wrapper_returns_too_late(site):
     send(paused, signal.SIGSTOP)
     site.await_state("lost", "waiting")
     send(paused[:2], signal.SIGCONT)
-    site.same(victim.wait(90), 137, "the wrapper kills its worker")
+    site.same(victim.wait(DEADLINE), 137, "the wrapper kills its worker")
     site.same(site.incarnation(victim, "how"), "exited", "and records the exit")
 
 
@@ -66,7 +67,7 @@ def killed_during_a_stop(site):
     command = site.stop_worker("hung", "10m")
     worker.expect("stopping the worker")
     worker.vanish()
-    site.same([command.wait(120), f"{hung} requeued\n" in command.output()], [0, True], "the request reports the requeue")
+    site.same([command.wait(DEADLINE), f"{hung} requeued\n" in command.output()], [0, True], "the request reports the requeue")
     site.await_state("other", "waiting")
     site.same(site.db.rows(f"SELECT split_part(job_id, '/', 1), deaths FROM {site.own('deaths')}"), [(hung, 1)],
               "only the named job is charged a death")

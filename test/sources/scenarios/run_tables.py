@@ -9,7 +9,7 @@ from incident import scrape_text
 from suite import needs_trigger, only, scenario, until
 from suite.sessions import SessionWorker
 from suite.site import Worker
-from tap import ROOT
+from tap import DEADLINE, ROOT
 from wrapped import PROGRAM
 
 from scenarios.doctor import supervise
@@ -64,7 +64,7 @@ def log_of_runs(site):
     site.await_state("killed", "failed")
     site.same(site.db.rows("TABLE run_states"), [(int(site.ids["killed"]), "failed")], "a killed run is closed in both tables")
     site.ql3("requeue", site.kind, site.ids["hung"], "--force", "--reason", "it hangs", "--yes")
-    hung.wait(120)
+    hung.wait(DEADLINE)
     site.same([site.state("hung"), site.state("other")], ["failed", "running"], "an operator closes one run, with exit status 0")
     site.ok("waiting_unchecked" not in checks(site, "warn"), "nothing warns about waiting jobs")
 
@@ -102,7 +102,7 @@ def launcher_records_the_result(site):
         site.db.rows("UPDATE tasks SET status = 'running', locked_by = %s, locked_at = now() WHERE name = %s",
                      site.incarnation(worker, "left(id, 20)"), job)
     (site.folder / "finished.finish").touch()
-    workers["finished"].wait(90)
+    workers["finished"].wait(DEADLINE)
     workers["killed"].kill()
     site.await_state("killed", "waiting")
     until(lambda: re.search(r'state="awaits_result"\} 1', scrape_text(site.supervisor.output())), "the metric", pause=1)

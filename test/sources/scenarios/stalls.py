@@ -3,6 +3,7 @@
 import signal
 
 from suite import only, scenario, until
+from tap import DEADLINE
 from wrapped import send
 
 from scenarios.doctor import PAUSE, WAITING, make_due
@@ -57,7 +58,7 @@ def outlasts(site, worker, why):
 
 def await_restart(site, worker):
     worker.expect(STOP)
-    site.ok(worker.wait(90) != 0, "the wrapper exits with a failure, so that its manager restarts it")
+    site.ok(worker.wait(DEADLINE) != 0, "the wrapper exits with a failure, so that its manager restarts it")
 
 
 @scenario(ci=["graphile_worker", "tasks"])

@@ -4,6 +4,7 @@ import re
 
 from incident import Visitor
 from suite import only, scenario, until
+from tap import DEADLINE
 from wrapped import PROGRAM
 
 from scenarios.stops import PATIENT
@@ -27,7 +28,7 @@ def visit(site):
 
 def by_command(site, job, grace):
     command = site.stop_worker(job, grace)
-    site.same([command.wait(120), f"{site.ids[job]} requeued\n" in command.output()], [0, True], "the command requeues the job")
+    site.same([command.wait(DEADLINE), f"{site.ids[job]} requeued\n" in command.output()], [0, True], "the command requeues the job")
 
 
 def by_page(site, name, grace):
@@ -53,7 +54,7 @@ def recover(site, stop):
     first.expect("the write is lost")
     second = site.work("b", *PATIENT)
     stop(site, "lost", "10m")
-    site.same(first.wait(120), 143, "the wrapper's status is not 0, although the worker's is")
+    site.same(first.wait(DEADLINE), 143, "the wrapper's status is not 0, although the worker's is")
     site.await_state("lost", "done")
     until(lambda: "b" in site.runs("lost.done"), "the second run")
     site.same(site.runs("lost.done"), ["a", "b"], "a job whose completion was lost runs again")
@@ -64,7 +65,7 @@ def recover(site, stop):
     site.work("c", *PATIENT)
     stop(site, "hung", "500ms")
     site.await_start("c", "hung")
-    site.same([site.runs("hung"), second.wait(120)], [["b", "c"], 137], "a hung job runs again, without an overlap")
+    site.same([site.runs("hung"), second.wait(DEADLINE)], [["b", "c"], 137], "a hung job runs again, without an overlap")
 
 
 @scenario(in_procrastinate)
@@ -92,7 +93,7 @@ def max_runtime(site):
     watcher.expect(f"{job}: the job has overrun --max-runtime")
     worker.expect(f"stopping the worker within 25s: job {job} has overrun --max-runtime")
     site.finish("slow")
-    site.same(worker.wait(120), 143, "afterwards, the worker is stopped")
+    site.same(worker.wait(DEADLINE), 143, "afterwards, the worker is stopped")
     site.same([(each["actor"], each["id"], each["reason"]) for each in site.audit("stop_worker")],
               [("app", job, "the job has overrun --max-runtime")], "the stop is audited")
 

@@ -4,6 +4,7 @@ import signal
 
 from release import build_cli
 from suite import needs_slots, needs_trigger, only, scenario, send, until
+from tap import DEADLINE
 
 QUICK = ("--no-freeze", "--lease", "6s")
 PATIENT = ("--no-freeze", "--lease", "18s")
@@ -14,7 +15,7 @@ def wrapper_of_1_1_0(site):
     site.supervise()
     worker = site.hold("old", "job", options=PATIENT, program=build_cli("eea99a7"))
     command = site.stop_worker("job", "0s")
-    site.same(command.wait(120), 1, "the request fails")
+    site.same(command.wait(DEADLINE), 1, "the request fails")
     site.has(command.output(), "old_wrapper: ql3 cannot stop the worker", "the command reports why")
     site.finish("job")
     site.same([worker.poll(), site.starts("job")], [None, ["old"]], "the worker keeps running, and finishes the job")
@@ -32,7 +33,7 @@ def job_finishes_first(site):
     command = site.stop_worker("job", "0s")
     command.expect("takes the request")
     site.finish("job")
-    site.same([command.wait(120), f"{site.ids['job']} cancelled" in command.output()], [1, True], "the request is cancelled")
+    site.same([command.wait(DEADLINE), f"{site.ids['job']} cancelled" in command.output()], [1, True], "the request is cancelled")
     send(keeper, signal.SIGCONT)
     until(lambda: site.db.value(f"SELECT outcome FROM {site.own('stops')}") == "cancelled", "the wrapper's check")
     site.same([worker.poll(), "stopping the worker" in worker.output()], [None, False], "the worker is left alone")
@@ -54,9 +55,9 @@ def hung_job(site):
     site.finish("short")
     site.same([site.starts("hung"), worker.poll()], [["a"], None], "the hung job is not restarted while its worker lives")
     hasty = site.stop_worker("hung", "200ms", QL3_STATE_DIR=site.folder / "another host")
-    site.same([[each.wait(120), f"{hung} requeued\n" in each.output()] for each in (patient, hasty)], [[0, True]] * 2,
+    site.same([[each.wait(DEADLINE), f"{hung} requeued\n" in each.output()] for each in (patient, hasty)], [[0, True]] * 2,
               "both requests report the requeue")
-    site.same(worker.wait(120), 137, "the worker is killed after the grace period")
+    site.same(worker.wait(DEADLINE), 137, "the worker is killed after the grace period")
     site.await_start("b", "hung", "other")
     site.same([site.starts(job) for job in ("hung", "other", "short")], [["a", "b"], ["a", "b"], ["a"]],
               "the short job finished, and the others ran again without an overlap")
@@ -74,7 +75,7 @@ def bystander_on_its_only_attempt(site):
     site.last_attempt("last")
     site.await_renewal(site.hold("a", "hung", "last", options=QUICK))
     command = site.stop_worker("hung", "0s")
-    command.wait(120)
+    command.wait(DEADLINE)
     until(lambda: site.state("last") != "running", "the other job's recovery")
     state, promise = ("failed", "fails if that was its last or only") if site.source.is_table else ("waiting", "even if it permits only one")
     site.same(site.state("last"), state, "it runs again, or is visibly failed")
@@ -95,6 +96,6 @@ def removed_bystander(site):
     site.supervise()
     site.await_renewal(site.hold("a", "hung", "removed", options=QUICK))
     site.sql(REMOVE[site.kind], id=site.ids["removed"])
-    site.stop_worker("hung", "0s").wait(120)
+    site.stop_worker("hung", "0s").wait(DEADLINE)
     until(lambda: site.state("removed") != "running", "the other job's recovery")
     site.same(site.state("removed"), "failed", "it does not come back")

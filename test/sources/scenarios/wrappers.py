@@ -8,6 +8,7 @@ import psycopg2
 from release import build_cli
 from suite import PROGRAM, only, scenario, send, until
 from suite.sessions import SessionWorker
+from tap import DEADLINE
 
 PRESUME = ("--presume-dead", "12s")
 alone = only("no_watcher", because="a supervisor recovers the queue")
@@ -101,7 +102,7 @@ def take_over(site, program):
     watcher = site.start(program, "watch")
     until(lambda: not by_wrappers(site), "the takeover")
     watcher.terminate()
-    watcher.wait(90)
+    watcher.wait(DEADLINE)
     site.db.rows("TRUNCATE ql3_watch_public.ql3_watch_reports")  # as a failover does
     site.has(site.ql3("setup", "--yes"), "--no-watcher", "ql3 setup leaves the queue to the watcher")
 
@@ -235,7 +236,7 @@ def slow_transition_delays_nothing(site):
         return began and site.incarnation(wrapper, "renewed_at") > began and site.admin.value(checking) == began
     site.ok(until(renews_during_a_check, "a renewal during a check"), "another wrapper renews its lease during its check")
     wrapper.terminate()
-    site.same([wrapper.wait(90), site.state("lost")], [143, "running"], "and obeys a stop signal")
+    site.same([wrapper.wait(DEADLINE), site.state("lost")], [143, "running"], "and obeys a stop signal")
     site.db.rows("INSERT INTO gate VALUES (true)")
     site.stand_by()
     site.await_state("lost", "waiting")
@@ -298,7 +299,7 @@ def scheduled_command(site):
     def run(*command):
         return site.start(PROGRAM, "run", *options, "--", *command)
     for _ in range(2):
-        run("true").wait(90)
+        run("true").wait(DEADLINE)
     victim = site.hold("victim", "lost", options=options)
     until(lambda: site.incarnation(victim, "backend"), "the wrapper to see its worker's session")
     site.has(findings(site, "warn")["short_runs"]["text"], "a lost host may never be recovered", "doctor says what short runs cannot do")
@@ -309,18 +310,18 @@ def scheduled_command(site):
         until(lambda: site.db.value(f"SELECT taken_at < now() - interval '1.1 s' FROM {site.own('witness_turns')}"), "a free turn")
         return run(*command)
     crashed = run_as_witness("false")
-    site.same([crashed.wait(90), "staying" in crashed.output()], [1, False], "a wrapper does not stay after a failure")
+    site.same([crashed.wait(DEADLINE), "staying" in crashed.output()], [1, False], "a wrapper does not stay after a failure")
     stopped = run_as_witness("true")
     stopped.expect("staying")
     stopped.terminate()
-    site.same([stopped.wait(90), site.state("lost")], [0, "running"], "a stop signal ends the stay, and the status is the command's")
+    site.same([stopped.wait(DEADLINE), site.state("lost")], [0, "running"], "a stop signal ends the stay, and the status is the command's")
 
     deadline = time.monotonic() + 90
     while site.state("lost") == "running" and time.monotonic() < deadline:
-        run_as_witness("true").wait(90)
+        run_as_witness("true").wait(DEADLINE)
     site.same(site.state("lost"), "waiting", "a run that ends at once recovers its predecessor")
     last = run_as_witness("true")
-    site.same([last.wait(90), "staying" in last.output()], [0, False], "the next one has no reason to stay")
+    site.same([last.wait(DEADLINE), "staying" in last.output()], [0, False], "the next one has no reason to stay")
 
 
 @scenario(alone, in_a_table, no_watcher=True)

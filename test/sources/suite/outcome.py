@@ -3,6 +3,7 @@
 import json
 
 import truth
+from tap import DEADLINE
 from wrapped import PROGRAM, dead, stat
 
 
@@ -27,7 +28,7 @@ class Outcome:
         if not self.is_supervised() or not site.is_attached() or not (host := site.incarnation(worker, "host")):
             return
         doctor = self.launch("--log-level", "error", "doctor", "--json")
-        doctor.wait(150)
+        doctor.wait(DEADLINE)
         promise = truth.promised_seconds(json.loads(doctor.output())["findings"], host, worker.pid)
         jobs = [job for job in site.ids if site.starts(job)[-1:] == [worker.name] and site.state(job) == "running"]
         if promise and not promise[2]:

@@ -58,14 +58,14 @@ class Worker(Logged):
     def kill(self):
         """Kills the worker alone, so that the wrapper records its exit."""
         send(self.tree()[2:3], signal.SIGKILL)  # the wrapper has two processes
-        self.wait(90)
+        self.wait(tap.DEADLINE)
 
     def vanish(self):
         """Kills the worker together with its wrapper, as the end of a container or a host does."""
         if self.outcome:
             self.outcome.note_promise(self)
         vanish(self.tree())
-        self.wait(90)
+        self.wait(tap.DEADLINE)
 
 
 class Wrappers:

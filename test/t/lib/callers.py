@@ -13,8 +13,8 @@ from program import ROOT, has, ok, same, until, Stage
 from pooler import Pooler
 from proxy import Proxy
 from supervisor_cases import GONE, SupervisorCases
+from tap import DEADLINE
 
-LIMIT = 200
 AMBIGUOUS = (303, 408, 409, 500, 502, 504)  # HTTP statuses that do not prove that nothing happened
 
 
@@ -85,7 +85,7 @@ class Callers(SupervisorCases):
         """The ended example: exit code and output. It leaves no session behind."""
         done = subprocess.run([*command, self.database(self.proxy.host, self.proxy.port, "supervisor"), *words],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env=self.stage.environment, timeout=LIMIT, check=False)
+                              env=self.stage.environment, timeout=DEADLINE, check=False)
         until(lambda: self.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'supervisor'")
               == len(self.proxy.held), "its sessions to end")
         return done.returncode, re.sub(r"(?m)^ql3: database request failed, retrying.*\n", "", done.stdout)
@@ -213,7 +213,7 @@ class Callers(SupervisorCases):
         for what, body in blocks:
             if what == "sh":
                 done = subprocess.run(["sh", "-eu", "-c", body], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
-                                      stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=LIMIT, check=False)
+                                      stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=DEADLINE, check=False)
                 same(done.returncode, 0, f"examples/{name}/README.md: {body.strip().splitlines()[-1]}") or print(done.stdout)
 
     def all(self):

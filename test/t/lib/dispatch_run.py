@@ -8,6 +8,7 @@ import time
 
 from dispatch_plan import WriterPlan
 from dispatch_writer import Killed, Writer
+from tap import DEADLINE
 from wire import Lost, ServerError, call
 
 SURVIVES = ("claimed", "unknown")
@@ -106,7 +107,7 @@ class Run:
         with self.moved:
             self.frozen += 1
             self.moved.notify_all()
-        self.thaw.wait(300)
+        self.thaw.wait(DEADLINE)
 
     # --- the network ----------------------------------------------------------------------------
 
@@ -182,7 +183,7 @@ class Run:
             self.duplicate()
         self.thaw.set()
         for thread in threads:
-            thread.join(300)
+            thread.join(DEADLINE)
             if thread.is_alive():
                 self.blame("a writer did not end")
         self.closed("after the writers")

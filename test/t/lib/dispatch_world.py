@@ -10,6 +10,7 @@ import time
 import uuid
 
 from server import Server
+from tap import DEADLINE
 from wire import Lost, ServerError, call
 
 # A transient error of the server itself, where and when the session asks for it: before a row is written, when its
@@ -97,7 +98,7 @@ class World:
     def stop(self):
         self.ending.set()
         for thread in self.threads:
-            thread.join(30)
+            thread.join(DEADLINE)
         self.server.stop()
 
     def connect(self, sync=None):
@@ -166,7 +167,7 @@ class World:
                 self.looked.notify_all()
             self.ending.wait(0.1)
 
-    def wait_closed(self, request, limit=120):
+    def wait_closed(self, request, limit=DEADLINE):
         """Until no attempt of the request is open. False when that does not come."""
         end = time.monotonic() + limit
         with self.looked:

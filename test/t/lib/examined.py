@@ -46,7 +46,7 @@ class Examined(Watched):
 
     def stop(self, process):
         process.terminate()
-        process.wait(90)
+        process.wait(tap.DEADLINE)
 
     def crash(self, worker):
         """Kills a wrapped worker, and waits until its job is requeued."""

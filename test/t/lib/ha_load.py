@@ -14,6 +14,7 @@ import psycopg2
 
 from patroni import ROOT
 from program import until
+from tap import DEADLINE
 
 PROGRAM = os.environ.get("QL3_BIN", os.path.join(ROOT, "build/bin/ql3"))
 
@@ -216,7 +217,7 @@ class Load:
         """Ends the writers, lets recovery judge what is left, then ends the supervisors."""
         self.stopping.set()
         for thread in self.threads:
-            thread.join(timeout=120)
+            thread.join(timeout=DEADLINE)
 
     def end(self):
         for process in self.supervisors:
@@ -224,7 +225,7 @@ class Load:
                 process.send_signal(signal.SIGTERM)
         for process in self.supervisors:
             try:
-                process.wait(timeout=30)
+                process.wait(timeout=DEADLINE)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()

@@ -7,14 +7,14 @@ import urllib.parse
 import uuid
 
 from fleet import Fleet
-from tap import until
+from tap import DEADLINE, until
 
 COUNTS = {"alive": 300, "unchecked": 0, "unknown": 4, "dead": 0, "parked": 1}
 PARKED = "305"
 
 
 def scrape_text(log):
-    connection = http.client.HTTPConnection("127.0.0.1", int(re.search(r"metrics on port (\d+)", log)[1]), timeout=60)
+    connection = http.client.HTTPConnection("127.0.0.1", int(re.search(r"metrics on port (\d+)", log)[1]), timeout=DEADLINE)
     connection.request("GET", "/metrics")
     text = connection.getresponse().read().decode()
     connection.close()
@@ -87,7 +87,7 @@ class Visitor:
         self.token = ""
 
     def send(self, method, path, body=None, **headers):
-        connection = http.client.HTTPConnection(self.address, timeout=60)
+        connection = http.client.HTTPConnection(self.address, timeout=DEADLINE)
         connection.request(method, path, body, {"Cookie": self.cookie, "Origin": f"http://{self.address}", **headers})
         with connection.getresponse() as response:
             self.headers = response.headers

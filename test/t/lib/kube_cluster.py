@@ -12,7 +12,7 @@ import time
 from datetime import datetime, timezone
 
 from probe_server import make_certificate
-from tap import ROOT, until
+from tap import DEADLINE, ROOT, until
 
 VERSION = "1.34.3"
 PACKAGES = [f"kubernetes-server={VERSION}", "etcd=3.4.16"]
@@ -67,8 +67,8 @@ class Cluster:
             service_account_key_file="tls.pem", service_account_signing_key_file="tls.key",
             service_cluster_ip_range="198.51.100.0/24", disable_admission_plugins="ServiceAccount")
         context = ssl.create_default_context(cafile=self.ca)
-        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=120)
-        until(lambda: server.poll() is not None or self.is_ready(), "the API server", limit=300,
+        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=DEADLINE)
+        until(lambda: server.poll() is not None or self.is_ready(), "the API server",
               passing=(OSError, RuntimeError), pause=0.5)
         if server.poll() is not None:
             with open(f"{folder}/kube-apiserver.log", encoding="utf-8") as log:

@@ -155,7 +155,7 @@ class Node:
             "maxOpenFiles": 10000, "resolvConf": "", "volumePluginDir": f"{self.folder}/volumes",
             "evictionHard": {"memory.available": "1Mi"}, "imageGCHighThresholdPercent": 100}))
         self.kubelet = Logged([PREFIX / "bin/kubelet", f"--kubeconfig={access}", f"--config={config}", f"--hostname-override={NODE}"])
-        until(self.is_ready, "the node", limit=180, passing=(RuntimeError,), pause=0.5)
+        until(self.is_ready, "the node", passing=(RuntimeError,), pause=0.5)
 
     def is_ready(self):
         if self.kubelet.poll() is not None:

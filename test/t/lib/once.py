@@ -25,7 +25,7 @@ from once_operator import Operator
 from pooler import Pooler
 from program import Stage, main, ok, same, until
 from proxy import Proxy
-from tap import HERE, Throwaway, note
+from tap import DEADLINE, HERE, Throwaway, note
 
 CLAIM, PERMIT, SETTLE = STEPS = ("ql3_dispatch_claim", "ql3_dispatch_permit", "ql3_dispatch_settle")
 
@@ -63,7 +63,7 @@ class Client:
             with contextlib.suppress(ChildProcessError):
                 os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
-    def ended(self, limit=120):
+    def ended(self, limit=DEADLINE):
         """The word it printed; None where it was killed before."""
         self.process.wait(limit)
         with open(self.out, encoding="utf-8") as out:
@@ -430,7 +430,7 @@ class Once:
             before = client.said()
             client.signal(signal.SIGINT)
             until(lambda seen=before, last=number + 1 == self.cancels: last or client.said() != seen, "its word on the first")
-        client.process.wait(60)
+        client.process.wait(DEADLINE)
 
     def cancelled(self):
         request, operator = self.request(), Operator(self.stage)
@@ -456,7 +456,7 @@ class Once:
         for function in STEPS:
             for when in ("first", "after"):
                 request, client = self.accident(when, function, interrupt)
-                client.process.wait(60)
+                client.process.wait(DEADLINE)
                 expected = "done_before" if function == SETTLE else "done"
                 same((self.run(request), self.calls(request)), (expected, 1), f"cancelled {when} {function}: then {expected}")
 
@@ -502,7 +502,7 @@ class Once:
                     over.wait(3 * draw.random() ** 2)
                     client.signal(signal.SIGCONT)
             with lock:
-                results.extend((request, client.ended(600)) for client in clients)
+                results.extend((request, client.ended(2 * DEADLINE)) for client in clients)
                 mute.extend(client.said() for client in clients if not client.may_be_mute and not client.ended())
 
         def work():

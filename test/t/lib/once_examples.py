@@ -9,7 +9,7 @@ import threading
 
 from once import EXITS, FAULTS, Client, Once
 from proxy import Proxy
-from tap import same
+from tap import DEADLINE, same
 
 HTTP_STATUS = {0: 204, 3: 422, 5: 429}
 
@@ -19,7 +19,7 @@ class ExampleRun(Client):
         self.example, self.request, self.calls_before = example, request, example.calls(request)
         super().__init__(example, request, command, **environment)
 
-    def ended(self, limit=120):
+    def ended(self, limit=DEADLINE):
         return self.example.word_of(self, self.process.wait(limit))
 
 

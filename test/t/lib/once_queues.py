@@ -10,7 +10,7 @@ from pathlib import Path
 
 from once_mail import Http, MailServer, Smtp
 from pip_packages import install
-from tap import ROOT, Throwaway, until
+from tap import DEADLINE, ROOT, Throwaway, until
 from typescript import install_client
 from wrapped import ENVIRONMENT, PROGRAM, SCRATCH, Logged, Session, dsn_of
 
@@ -79,7 +79,7 @@ class Queue:
 
     def execute(self, *command, **environment):
         result = subprocess.run(command, env=ENVIRONMENT | self.environment | environment, cwd=self.folder, stdin=subprocess.DEVNULL,
-                                capture_output=True, text=True, timeout=900, check=False)
+                                capture_output=True, text=True, timeout=3 * DEADLINE, check=False)
         if result.returncode:
             raise RuntimeError(f"{command}: {result.stdout}{result.stderr}")
         return result.stdout

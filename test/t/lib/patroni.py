@@ -16,6 +16,7 @@ import urllib.request
 import psycopg2
 
 from program import until
+from tap import DEADLINE
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
@@ -268,7 +269,7 @@ class Node:
         request = urllib.request.Request(f"http://127.0.0.1:{self.api}/switchover", method="POST",
                                          data=json.dumps({"leader": self.name, "candidate": standby.split(",")[0]}).encode(),
                                          headers={"Content-Type": "application/json"})
-        with urllib.request.urlopen(request, timeout=60):
+        with urllib.request.urlopen(request, timeout=DEADLINE):
             pass
 
     def freeze(self, stop=True):
@@ -323,7 +324,7 @@ class Cluster:
         except psycopg2.Error:
             return None
 
-    def settled(self, limit=120):
+    def settled(self, limit=DEADLINE):
         """One primary, and everybody else streams from it; in synchronous mode with a standby that counts."""
         def ready():
             node = self.primary()

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import sys
 
-from tap import ROOT
+from tap import DEADLINE, ROOT
 
 
 def install(name, *requirements):
@@ -14,7 +14,7 @@ def install(name, *requirements):
     subprocess.run([f"{ROOT}/test/tools/cached", target, " ".join((sys.implementation.cache_tag, *requirements)),
                     sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
                     "--root-user-action", "ignore", "--target", target, *requirements],
-                   check=True, stdout=sys.stderr, timeout=600)
+                   check=True, stdout=sys.stderr, timeout=2 * DEADLINE)
     return str(target)
 
 

@@ -11,7 +11,7 @@ import sys
 
 import psycopg2
 
-from tap import HERE, ROOT, Throwaway, has, main, ok, same, until  # most of it for the tests  # noqa: F401
+from tap import DEADLINE, HERE, ROOT, Throwaway, has, main, ok, same, until  # most of it for the tests  # noqa: F401
 
 PROGRAM = os.environ.get("QL3_BIN", os.path.join(ROOT, "build/bin/ql3"))
 PROBE = os.path.join(HERE, "hold_probe")
@@ -160,7 +160,7 @@ class Run:
                 [PROGRAM, *words], stdin=subprocess.DEVNULL, stdout=out, stderr=err,
                 env={**stage.environment, "QL3_PROBE_DIR": stage.files}, start_new_session=True)
 
-    def wait(self, limit=90):
+    def wait(self, limit=DEADLINE):
         """The exit code, negative for a signal."""
         return self.process.wait(timeout=limit)
 

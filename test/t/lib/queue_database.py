@@ -5,6 +5,7 @@ import itertools
 import json
 import subprocess
 
+from tap import DEADLINE
 from wrapped import PROGRAM, SCRATCH, Logged, Session, dsn_of
 
 
@@ -32,7 +33,7 @@ class QueueFixture:
             if "watch" in process.args and process.poll() is None:
                 process.terminate()  # it stops its private server
                 with contextlib.suppress(subprocess.TimeoutExpired):
-                    process.wait(90)
+                    process.wait(DEADLINE)
             process.end()
         for session in self.sessions:
             session.connection.close()
@@ -44,7 +45,7 @@ class QueueFixture:
     def execute(self, *command, codes=(0,), **environment):
         """Returns stdout and stderr together. With codes=None, any exit status is accepted."""
         process = self.spawn(command, self.environment | environment)
-        assert process.wait(150) in (codes or range(256)), f"{command} exited with {process.returncode}: {process.output()}"
+        assert process.wait(DEADLINE) in (codes or range(256)), f"{command} exited with {process.returncode}: {process.output()}"
         return process.output()
 
     def ql3(self, *words, **options):

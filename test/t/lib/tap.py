@@ -17,6 +17,10 @@ import sql_coverage
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 THROWAWAY = os.environ.get("QL3_THROWAWAY", f"{ROOT}/test/tools/throwaway")
+# The seconds that every wait may take. It only ends a test that has already failed, so a slow machine must never reach it.
+DEADLINE = int(os.environ.get("QL3_DEADLINE", "300"))
+# Whether a test also runs the cases that CI leaves to "make check-extended".
+EXTENDED = bool(os.environ.get("QL3_EXTENDED") or os.environ.get("QL3_STRESS"))
 
 _count = {True: 0, False: 0}
 # A test that moves data between servers needs different system identifiers, and each template has its own.
@@ -61,7 +65,7 @@ def main(*cases):
     done()
 
 
-def until(condition, what, limit=120, passing=(), pause=0.02):
+def until(condition, what, limit=DEADLINE, passing=(), pause=0.02):
     """Waits for a condition, and for `passing` errors to pass; the limit only ends a test that waits for what never comes."""
     start = time.monotonic()
     end = start + limit

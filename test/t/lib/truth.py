@@ -8,6 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from incident import Visitor, scrape_text
+from tap import DEADLINE
 from wrapped import until
 
 # The checks that a mistake in a worker's setup may fail, and those that a running job may.
@@ -50,7 +51,7 @@ class World:
 
     def run(self, *words):
         process = self.launch("--log-level", "error", *words)
-        return process.wait(150), process.output()
+        return process.wait(DEADLINE), process.output()
 
     def findings(self):
         return json.loads(self.run("doctor", "--json")[1])["findings"]

@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from program import PROGRAM, Stage
-from tap import main, ok
+from tap import DEADLINE, main, ok
 
 PASSWORD = "hunter2"
 
@@ -17,7 +17,7 @@ class InputStage(Stage):
         environment.update({"HOME": self.files, "PGHOST": self.files, **variables})
         return subprocess.run([*prefix, PROGRAM, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                               env={name: value for name, value in environment.items() if value is not None},
-                              check=False, timeout=120)
+                              check=False, timeout=DEADLINE)
 
     def script(self, name, text):
         path = Path(self.file(name))

@@ -86,7 +86,7 @@ class Watched(QueueDatabase):
 
     def ql3(self, *words, codes=(0,), **environment):
         process = self.start(*words, **environment)
-        assert process.wait(90) in codes, f"{words} exited with {process.returncode}: {process.output()}"
+        assert process.wait(tap.DEADLINE) in codes, f"{words} exited with {process.returncode}: {process.output()}"
         return process.output()
 
     def watch(self, *words, probe=PROBE, **environment):

@@ -6,6 +6,8 @@ import socket
 import struct
 import time
 
+from tap import DEADLINE
+
 
 class Lost(Exception):
     """No answer: whether the statement was executed is not known."""
@@ -46,7 +48,7 @@ def call(function, *arguments):
 class Connection:
     """One connection. Every failure of the transport is Lost and leaves it closed."""
 
-    def __init__(self, host, port, settings=None, limit=30.0, database="postgres"):
+    def __init__(self, host, port, settings=None, limit=DEADLINE, database="postgres"):
         self.limit = limit
         self.buffer = b""
         self.socket = None

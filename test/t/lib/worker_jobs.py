@@ -71,7 +71,7 @@ class Jobs:
     def expect(self, job, pattern):
         """Waits until the job's state begins with the pattern. A job that was requeued instead fails at once."""
         try:
-            until(lambda: re.match(f"{pattern}|requeued", self.state(job)), job, limit=60, pause=0.2)
+            until(lambda: re.match(f"{pattern}|requeued", self.state(job)), job, pause=0.2)
         except TimeoutError:
             pass
         state = self.state(job)

@@ -25,7 +25,7 @@ SCRATCH = Path(tempfile.mkdtemp(prefix="ql3.", dir="/dev/shm" if os.environ.get(
 SCRATCH.chmod(0o755)
 atexit.register(shutil.rmtree, SCRATCH, ignore_errors=True)
 
-until = functools.partial(tap.until, limit=90, pause=0.1)
+until = functools.partial(tap.until, pause=0.1)
 
 
 def run_cases(*cases):

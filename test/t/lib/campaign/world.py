@@ -27,7 +27,7 @@ from machine_dispatch import Dispatch
 from machine_recovery import Recovery
 from pooler import Pooler
 from stress import ROOT, Server, run
-from tap import HERE
+from tap import DEADLINE, HERE
 from trace import Trace
 
 PROGRAM = os.environ.get("QL3_BIN", os.path.join(ROOT, "build/bin/ql3"))
@@ -334,7 +334,7 @@ class World:
         self.clients.clear()
         if self.proxy.poll() is None:
             self.proxy.send_signal(signal.SIGTERM)
-            out, _ = self.proxy.communicate(timeout=20)
+            out, _ = self.proxy.communicate(timeout=DEADLINE)
             self.proxy_did = json.loads(out.splitlines()[-1])
         self.kill_pooler()
         self.pool.end()

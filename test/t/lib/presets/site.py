@@ -48,7 +48,7 @@ class Site(StagedQueue):
         return [f"{ROOT}/build/queues/{self.release}/worker", *words]
 
     def real(self, *words):
-        subprocess.run(self.worker_command(*words), env=self.environment(), check=True, timeout=120)
+        subprocess.run(self.worker_command(*words), env=self.environment(), check=True, timeout=tap.DEADLINE)
 
     def migrate(self):
         if self.queue.is_real:
