@@ -8,12 +8,19 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    strategy:
+      matrix:
+        targets: [check-world, check-portable]
+    uses: ./.github/workflows/make.yml
+    with:
+      targets: ${{ matrix.targets }}
+
+  # If Debian has withdrawn a pinned source, the build warns and uses its signed successor.
   packages:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container: debian:12
-    env:
-      QL3_EXACT_INPUTS: 1
     steps:
       - name: Install git and make
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
@@ -30,7 +37,7 @@ jobs:
 
   # A maintainer reviews and publishes the draft. Nothing is uploaded to PyPI or npm.
   draft:
-    needs: packages
+    needs: [tests, packages]
     runs-on: ubuntu-latest
     permissions:
       contents: write

@@ -1,0 +1,24 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        targets:
+          - check-extended
+          - check-upgrades check-silent-deaths
+          - check-matrix check-model
+          - check-portable check-sanitize
+    uses: ./.github/workflows/make.yml
+    with:
+      targets: ${{ matrix.targets }}
+      minutes: 300
