@@ -68,7 +68,7 @@ WHERE NOT EXISTS (SELECT FROM pg_extension WHERE extname = 'ql3' AND t::oid = AN
 
 -- The timeout of a claiming transaction belongs to the superuser, also before the library is loaded.
 LOAD 'ql3';
-SELECT current_setting('ql3.claim_transaction_timeout'), context
+SELECT boot_val || unit, context
 FROM pg_settings WHERE name = 'ql3.claim_transaction_timeout';
 
 -- Each broken mix of owner, token, expiry and next time is impossible.

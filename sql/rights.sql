@@ -112,7 +112,7 @@ SET ROLE regress_ql3_runtime;
 SET ql3.claim_transaction_timeout = '1 h';
 BEGIN;
 SELECT count(*) FROM ql3_claim('A', 1, '1 min');
-SHOW ql3.claim_transaction_timeout;
+SELECT setting = reset_val FROM pg_settings WHERE name = 'ql3.claim_transaction_timeout';
 COMMIT;
 SET ql3.claim_transaction_timeout = '1 h';
 RESET ROLE;

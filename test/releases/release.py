@@ -9,8 +9,7 @@ import sys
 from pathlib import Path
 
 import psycopg2
-from sample import SAMPLE
-from tap import DEADLINE, ROOT, Throwaway, link_or_copy
+from tap import DEADLINE, EXTENDED, ROOT, SAMPLE, Throwaway, link_or_copy
 
 HERE = Path(__file__).parent
 PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
@@ -35,18 +34,18 @@ def listed_commits():
 
 
 def released_commits():
-    """QL3_RELEASES selects some of them."""
+    """The latest release, or all in an extended run. QL3_RELEASES selects others."""
     listed = listed_commits()
     for commit in listed:
         if attempt("git", "-C", ROOT, "cat-file", "-e", commit).returncode:
             print(f"1..0 # SKIP release {commit} is not in this checkout's history: run git fetch --unshallow --tags")
             sys.exit(0)
-    return os.environ.get("QL3_RELEASES", "").split() or listed
+    return os.environ.get("QL3_RELEASES", "").split() or (listed if EXTENDED else listed[-1:])
 
 
 def sampled(commits):
-    """The latest of these releases, and an earlier one that changes with each commit. QL3_STRESS=full selects all."""
-    if os.environ.get("QL3_STRESS") == "full" or os.environ.get("QL3_RELEASES"):
+    """The latest of these releases, and an earlier one that changes with the sample. QL3_STRESS=full selects all."""
+    if os.environ.get("QL3_STRESS") == "full" or os.environ.get("QL3_RELEASES") or not EXTENDED:
         return commits
     return [random.Random(SAMPLE).choice(commits[:-1]), commits[-1]]
 

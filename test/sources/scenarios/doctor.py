@@ -107,7 +107,7 @@ def waiting_findings(site):
     return [(each["level"], each["check"]) for each in findings if each["check"].startswith("waiting")]
 
 
-@scenario(needs_trigger, ci=["solid_queue"])
+@scenario(needs_trigger, ci=["solid_queue"], no_watcher=True)
 def draining_backlog_of_deleted_jobs(site):
     """As with Solid Queue's preserve_finished_jobs = false, or Procrastinate's delete_jobs."""
     supervise(site)
@@ -126,7 +126,7 @@ def draining_backlog_of_deleted_jobs(site):
     site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it fails once no job at all was taken for --max-wait")
 
 
-@scenario(only("oban", because="only Oban keeps a pause outside the database"), ci=["oban"])
+@scenario(only("oban", because="only Oban keeps a pause outside the database"), ci=["oban"], no_watcher=True)
 def pause_in_memory(site):
     site.add("a")
     supervise(site)

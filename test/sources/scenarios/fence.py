@@ -229,7 +229,7 @@ def crash_spares_other_queues(site):
     others_run_again(site, others)
 
 
-@scenario(in_any_source)
+@scenario(in_any_source, extended=True)
 def wrapper_is_too_old_to_stop(site):
     site.supervise()
     first, others = busy_worker(site, options=QUICK, program=build_cli("eea99a7"))
@@ -415,7 +415,7 @@ def fence_is_turned_off(site):
     carries_on(site, worker)
 
 
-@scenario(needs_trigger, in_one_mode, ci=["river"])
+@scenario(needs_trigger, in_one_mode, ci=["river"], extended=True)
 def fence_of_1_4_0(site):
     site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
     worker = late_worker(site)

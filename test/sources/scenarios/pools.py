@@ -73,7 +73,7 @@ def named_child_is_recovered(site):
     site.ok("child processes" not in site.ql3("doctor", codes=None), "doctor states no limit")
 
 
-@scenario(only("tasks", "solid_queue", because=FORKS + ", and a job that names its PID"))
+@scenario(only("tasks", "solid_queue", because=FORKS + ", and a job that names its PID"), no_watcher=True)
 def subprocess_outlives_named_child(site):
     supervise_with_pids(site)
     site.add("job")
@@ -128,7 +128,7 @@ def recycling_is_no_alarm(site):
     site.same((states, len(site.starts("long"))), ({("running",)}, 1), "the job stays alive")
 
 
-@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"))
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), no_watcher=True)
 def limit_of_pools_is_stated(site):
     site.supervise()
     pool = start_pool(site, 2)
@@ -150,7 +150,7 @@ os.execv(sys.executable, [sys.executable, *sys.argv[1:]])
 """
 
 
-@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), ci=["oban"])
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), ci=["oban"], no_watcher=True)
 def helpers_are_no_pool(site):
     site.supervise()
     worker = site.start(*WRAPPER, sys.executable, "-c", HELPERS, "-c", "import time; time.sleep(600)", kind=Worker,
@@ -159,7 +159,7 @@ def helpers_are_no_pool(site):
     site.same(site.incarnation(worker, "hides_children"), False, "the wrapper reports no pool")
 
 
-@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))
+@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"), no_watcher=True)
 def celery_child_with_pid(site):
     supervise_with_pids(site)
     pool = start_celery(site, "lost", "kept", NAMES_PID="1")

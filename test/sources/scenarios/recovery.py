@@ -2,6 +2,7 @@
 
 from probe_server import ProbeServer
 from suite import PROGRAM, only, scenario, until
+from tap import vital
 
 
 @scenario(ci="all", no_watcher=True)
@@ -33,7 +34,7 @@ def idle_worker_is_woken(site):
     site.same(site.starts("lost"), ["victim", "spare"], "a worker that was idle takes the job")
 
 
-@scenario(no_watcher=True)
+@scenario(no_watcher=True, timed=True)
 def expired_lease(site):
     site.supervise()
     # On this host, the process probe would find the end of Solid Queue's worker first.
@@ -43,7 +44,7 @@ def expired_lease(site):
     victim.vanish()
     site.await_state("lost", "waiting")
     site.same((site.incarnation(victim, "how"), site.state("kept")), ("expired", "running"),
-              "only the job of a host that has vanished is requeued, by its lease")
+              vital("only the job of a host that has vanished is requeued, by its lease"))
 
 
 @scenario(ci=["db_scheduler", "delayed_job", "django_tasks_db", "pgqueuer"], no_watcher=True)

@@ -10,7 +10,7 @@ QUICK = ("--no-freeze", "--lease", "6s")
 PATIENT = ("--no-freeze", "--lease", "18s")
 
 
-@scenario(lambda source, _: "release 1.1.0 cannot tag a JDBC URL" if source.kind == "db_scheduler" else None, needs_trigger)
+@scenario(lambda source, _: "release 1.1.0 cannot tag a JDBC URL" if source.kind == "db_scheduler" else None, needs_trigger, extended=True)
 def wrapper_of_1_1_0(site):
     site.supervise()
     worker = site.hold("old", "job", options=PATIENT, program=build_cli("eea99a7"))
@@ -21,7 +21,7 @@ def wrapper_of_1_1_0(site):
     site.same([worker.poll(), site.starts("job")], [None, ["old"]], "the worker keeps running, and finishes the job")
 
 
-@scenario()
+@scenario(no_watcher=True)
 def job_finishes_first(site):
     site.supervise()
     worker = site.hold("a", "job", options=PATIENT)
@@ -91,7 +91,7 @@ REMOVE = {
     "river": "UPDATE river_job SET metadata = metadata || jsonb_build_object('cancel_attempted_at', now()) WHERE id = %(id)s"}
 
 
-@scenario(only(*REMOVE, because="a removed job is no longer running, or a running job cannot be removed"), ci=["graphile_worker"])
+@scenario(only(*REMOVE, because="a removed job is no longer running, or a running job cannot be removed"), ci=["graphile_worker"], no_watcher=True)
 def removed_bystander(site):
     site.supervise()
     site.await_renewal(site.hold("a", "hung", "removed", options=QUICK))

@@ -5,7 +5,7 @@ from suite import only, only_tables, scenario
 from suite.sessions import SessionWorker
 
 
-@scenario(only_tables)
+@scenario(only_tables, extended=True)
 def attached_table(site):
     site.execute(build_cli("dcc9155"), "attach", *site.source.attach_options, "--install-only", "--yes")
     site.add("first", "before", "shared", "after")

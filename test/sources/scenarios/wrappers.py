@@ -119,7 +119,7 @@ def watcher_takes_over(site):
     take_over(site, PROGRAM)
 
 
-@scenario(alone, in_a_table, no_watcher=True)
+@scenario(alone, in_a_table, no_watcher=True, extended=True)
 def watcher_of_1_5_0_takes_over(site):
     take_over(site, build_cli("7d762092"))
 
@@ -271,7 +271,7 @@ def server_is_full(site):
     site.same(findings(site), {}, "the wrapper tries again")
 
 
-@scenario(alone, in_a_table, no_watcher=True)
+@scenario(alone, in_a_table, no_watcher=True, extended=True)
 def doctor_asks_for_a_watcher(site):
     site.set_up("--max-runtime", "1h")
     site.has(findings(site)["no_watcher"]["text"], "--max-runtime", "a stored option needs a watcher")

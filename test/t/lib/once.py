@@ -25,7 +25,7 @@ from once_operator import Operator
 from pooler import Pooler
 from program import Stage, main, ok, same, until
 from proxy import Proxy
-from tap import DEADLINE, HERE, Throwaway, note
+from tap import DEADLINE, EXTENDED, HERE, Throwaway, note
 
 CLAIM, PERMIT, SETTLE = STEPS = ("ql3_dispatch_claim", "ql3_dispatch_permit", "ql3_dispatch_settle")
 
@@ -38,7 +38,9 @@ FAULTS = ("a_providers_bad_day", "a_slow_provider", "abandoned_before_the_permit
           "a_connection_limit", "a_restart_behind_a_pooler", "a_failover_in_the_call")
 CLIENT_SCENARIOS = ("outcomes", "halted", "eight_at_once", "an_answer_after_giving_up", "refused_permit", "killed_at_every_step",
                     "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends", "a_row_that_a_failover_lost",
-                    "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler", "by_chance")
+                    "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler")
+# CI runs the whole matrix with the Python client, and these with the others.
+BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "killed_in_the_call")
 
 
 class Client:
@@ -86,7 +88,7 @@ class Client:
 class Once:
     """`program` is a command. `cancels` is how many interrupts it takes until it leaves a call that runs."""
 
-    scenarios = FAULTS + CLIENT_SCENARIOS
+    scenarios = (*FAULTS, *CLIENT_SCENARIOS, "by_chance") if EXTENDED else BASIC_SCENARIOS
 
     def __init__(self, name, program, cancels=1, **environment):
         self.program, self.cancels, self.count = program, cancels, 0

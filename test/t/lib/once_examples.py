@@ -9,7 +9,7 @@ import threading
 
 from once import EXITS, FAULTS, Client, Once
 from proxy import Proxy
-from tap import DEADLINE, same
+from tap import DEADLINE, EXTENDED, same
 
 HTTP_STATUS = {0: 204, 3: 422, 5: 429}
 
@@ -24,7 +24,7 @@ class ExampleRun(Client):
 
 
 class Example(Once):
-    scenarios = FAULTS
+    scenarios = FAULTS if EXTENDED else ("a_providers_bad_day",)
 
     def __init__(self, name, program, **environment):
         super().__init__(name, program, **environment)

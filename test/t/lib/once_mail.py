@@ -70,6 +70,8 @@ class Smtp(socketserver.StreamRequestHandler):
 class Http(socketserver.StreamRequestHandler):
     def handle(self):
         headers = dict(line.lower().partition(b":")[::2] for line in iter(lambda: self.rfile.readline().strip(), b""))
+        if not headers:
+            return
         address = json.loads(self.rfile.read(int(headers[b"content-length"])))["item"]
         if self.server.drops(address, "addressed"):
             return

@@ -21,6 +21,8 @@ THROWAWAY = os.environ.get("QL3_THROWAWAY", f"{ROOT}/test/tools/throwaway")
 DEADLINE = int(os.environ.get("QL3_DEADLINE", "300"))
 # Whether a test also runs the cases that CI leaves to "make check-extended".
 EXTENDED = bool(os.environ.get("QL3_EXTENDED") or os.environ.get("QL3_STRESS"))
+# Seeds the choice of the cells and of an earlier release. CI never changes it.
+SAMPLE = os.environ.get("QL3_SAMPLE") or "0"
 
 _count = {True: 0, False: 0}
 # A test that moves data between servers needs different system identifiers, and each template has its own.
@@ -38,6 +40,11 @@ def ok(good, name, detail=""):
 
 def same(got, wanted, name):
     return ok(got == wanted, name, f"got    {got!r}\nwanted {wanted!r}")
+
+
+def vital(name):
+    """The name of a check for a repeated action, a requeued live job or lost data. The runner never retries a test that fails one."""
+    return f"{name} [vital]"
 
 
 def has(text, part, name):

@@ -1,4 +1,4 @@
-"""Compares what ql3 says with what happened. Every cell of the sources' suite and of the silent deaths ends with compare()."""
+"""Compares what ql3 says with what happened. The cells of the sources' suite and of the silent deaths end with compare()."""
 
 import html
 import json
@@ -183,7 +183,7 @@ def commands_fault(world):
 
 
 def settled(find_fault, world, limit):
-    """The fault, if it outlasts the time that a wrapper's lease and a watcher's next report take."""
+    """The fault, if it lasts. The screens follow a wrapper's lease and a watcher's next report."""
     fault = find_fault(world)
     # On a busy machine, one comparison can take longer than the limit, and a job can change state during it.
     deadline = time.monotonic() + limit
@@ -197,8 +197,8 @@ def settled(find_fault, world, limit):
 def compare(world):
     """Returns checks, as (passed, name, detail). The last one changes the world."""
     checks = []
-    for name, find_fault, limit in (("doctor and status --check fit the jobs", verdicts_fault, 60),
-                                    ("the requeues that ql3 reports are those that happened", requeues_fault, 15),
+    for name, find_fault, limit in (("doctor and status --check fit the jobs", verdicts_fault, DEADLINE),
+                                    ("the requeues that ql3 reports are those that happened", requeues_fault, DEADLINE),
                                     ("each printed command repairs or refuses", commands_fault, 0)):
         fault = settled(find_fault, world, limit)
         checks.append((not fault, f"truth: {name}", fault or ""))
