@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from database import HOME
 from simulation import Host, T, case
-from tap import DEADLINE, until
+from tap import until
 
 
 class Cast:
@@ -367,7 +367,7 @@ def slow_return_after_a_full_server(world, cast):
     scene = cast("sleeps").with_witness()
     scene.victim.lose_sessions(of_worker=False)
     world.refusal = "connection"
-    world.wait(DEADLINE)
+    world.wait(45)
     world.refusal = None
     scene.victim.refuse()
     scene.expect_unharmed(T / 2)

@@ -5,7 +5,6 @@ import signal
 import psycopg2
 from database import HOME
 from simulation import Host, case
-from tap import DEADLINE
 
 ALONE = ("--no-watcher",)
 STAY = 15
@@ -76,7 +75,7 @@ def nothing_is_checked_while_nothing_is_due(world):
     start(world).take(1).exit()
     world.wait(10)
     wrapper.checks.clear()
-    world.wait(DEADLINE)
+    world.wait(200)
     assert not wrapper.checks, "no check follows a closed death"
 
 
@@ -94,7 +93,7 @@ def held_job_stays_due(world, held):
     wrapper = start(world)
     hold(world, held)
     start(world).take(1).take(2).exit()
-    world.wait(DEADLINE)
+    world.wait(300)
     assert (world.status(1), world.status(2)) == ("running", "queued" if held else "running"), "a pause holds all jobs, and a park one"
     assert sum(moment > world.now - 100 for moment in wrapper.checks) <= 10, "the checks slow down"
     world.rows("DELETE FROM ql3_watch_public.ql3_watch_holds")
@@ -115,9 +114,9 @@ def next_wrapper_recovers_what_is_left(world):
 def check_leaves_a_silent_and_a_live_worker_alone(world):
     start(world).take(1).vanish()
     start(world).take(2)
-    world.wait(DEADLINE)
+    world.wait(120)
     start(world).take(3).exit()
-    world.wait(DEADLINE)
+    world.wait(30)
     assert [world.status(job) for job in (1, 2, 3)] == ["running", "running", "queued"], "only an exit is evidence"
 
 
