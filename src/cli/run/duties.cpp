@@ -64,7 +64,10 @@ void Duties::take_stops() {
   StopRequests requests;
   const auto ask_all = [&] {
     in_groups(
-        tables_, [](const Registration& each) { return each.table.has_stops; },
+        tables_,
+        [this](const Registration& each) {
+          return each.table.has_stops && (!each.is_quiet || is_stopping_);
+        },
         [&](TableGroup group) { registry_.take_stops(group, is_stopping_, idle_for, requests); },
         [this](const std::string& table, const StoreError& error) {
           warnings_.warn(

@@ -150,9 +150,13 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
 
   std::atomic<ExitProgress> progress = ExitProgress::unrecorded;
   std::atomic<bool> was_fenced = false;
+  std::atomic<bool> is_locked_out = false;
+  const Clock::Length run_time = BootClock::now() - launch.self.started;
   // Connecting and resolving a host name cannot be interrupted, so this runs on a thread.
   const auto record = [&] {
     const bool retry = end.acquire();
+    is_locked_out = retry && !end.shutdown_until &&
+                    may_be_locked_out(launch, registry, end.wait_status, run_time);
     for (Milliseconds delay(10);; delay = std::min(delay * 2, Milliseconds(250))) {
       progress = handed_over ? give_up_leases(registry)
                              : record_exit_everywhere(launch.self, registry, end.wait_status,
@@ -183,7 +187,8 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   }
   const bool needs_restart = end.needs_restart || (was_fenced && !end.shutdown_until);
   if (progress == ExitProgress::complete && !handed_over) {
-    const bool has_finished = end.wait_status == 0 && !end.shutdown_until && !needs_restart;
+    const bool has_finished =
+        (end.wait_status == 0 || is_locked_out) && !end.shutdown_until && !needs_restart;
     perform_last_duties(launch, registry, has_finished, end.take_stop_signal);
   }
   unit.exit_like_worker(end.wait_status, needs_restart);

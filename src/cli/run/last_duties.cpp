@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <sys/wait.h>
+
 #include "cli/log.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/recovery.hpp"
@@ -27,6 +29,7 @@ constexpr Milliseconds hurried_limit{500};
 constexpr std::chrono::seconds stay_limit{15};
 // For the turn that makes the presumption, and the requeue.
 constexpr std::chrono::seconds stay_margin{1};
+constexpr std::chrono::seconds locked_out_run_max{10};
 
 std::vector<std::string> tables_with_recovery(Registry& registry) {
   std::vector<std::string> names;
@@ -100,6 +103,22 @@ void recover_and_stay(const Launch& launch, Registry& registry, bool may_stay, C
 }
 
 }  // namespace
+
+bool may_be_locked_out(const Launch& launch, Registry& registry, int wait_status,
+                       Clock::Length run_time) {
+  // A shell reports a signal, and a command that it cannot run, with a higher status.
+  const bool has_declined =
+      WIFEXITED(wait_status) && WEXITSTATUS(wait_status) >= 1 && WEXITSTATUS(wait_status) <= 125;
+  if (!launch.presume_after || !has_declined || run_time > locked_out_run_max) return false;
+  try {
+    const std::vector<std::string> tables = tables_with_recovery(registry);
+    return next_presumption(registry, tables, BootClock::now() + stay_limit) &&
+           std::ranges::none_of(tables,
+                                [&](const std::string& table) { return registry.has_job(table); });
+  } catch (const StoreError&) {
+    return false;
+  }
+}
 
 void perform_last_duties(const Launch& launch, Registry& registry, bool has_finished,
                          const std::function<bool()>& take_stop_signal) {

@@ -18,6 +18,7 @@ struct Registration {
   bool release_due = false;
   bool is_witness = false;
   bool is_check_due = false;
+  bool is_quiet = false;
   bool is_troubled = false;                        // a statement on it has just failed
   int breaks = 0;                                  // of the connection, at its last renewal
   std::optional<Clock::Time> shutdown_until = {};  // as last reported to it

@@ -17,9 +17,10 @@ namespace ql3::cli::wrapper {
 namespace {
 
 // Changes when a table of incarnations is created, dropped, moved, upgraded or granted.
+// queues/common/renewal.sql computes the same text.
 constexpr const char* catalog_mark = R"(
 (SELECT pg_catalog.count(*) || ' ' || coalesce(pg_catalog.sum(xmin::text::bigint), 0)
-   FROM pg_catalog.pg_class WHERE relname ~ '^ql3[a-z0-9_]*_incarnations$' AND relkind = 'r'))";
+   FROM pg_catalog.pg_class WHERE relkind = 'r' AND relname LIKE 'ql3%!_incarnations' ESCAPE '!'))";
 
 // Nothing but a lease relies on a commit's surviving a failover. Whatever is decided on the other
 // records comes later in the WAL. A missing standby must therefore not hold them up.
@@ -69,6 +70,11 @@ ConnectionOptions noting_missed_standby(ConnectionOptions options, bool& missed)
 std::string age_parameter(const Incarnation& incarnation) {
   const auto age = std::chrono::floor<Milliseconds>(BootClock::now() - incarnation.started);
   return fmt::format("{:.3f} seconds", std::chrono::duration<double>(age).count());
+}
+
+std::string patience_of(const RenewalTerms& terms) {
+  if (!terms.presume_after) return "NULL";
+  return fmt::format("'{}'", interval_parameter(*terms.presume_after));
 }
 
 }  // namespace
@@ -128,7 +134,7 @@ std::vector<IncarnationTable> Registry::tables() {
     found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
                      result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
                      result.boolean(row, 7), result.boolean(row, 8), result.boolean(row, 9),
-                     result.boolean(row, 10)});
+                     result.boolean(row, 10), result.boolean(row, 11)});
     seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
   return found;
@@ -159,8 +165,7 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
                                             {"ended", Renewed::ended},
                                             {"forfeited", Renewed::forfeited},
                                             {"missing", Renewed::missing}};
-  const std::string patience =
-      terms.presume_after ? fmt::format("'{}'", interval_parameter(*terms.presume_after)) : "NULL";
+  const std::string patience = patience_of(terms);
   const auto branch = [&](const IncarnationTable& table, std::string_view prefix) {
     if (!table.can_presume) {
       return fmt::format("{}_renew($1::text, {}), 'false', NULL", prefix, terms.will_freeze);
@@ -189,6 +194,19 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
     }
   }
   return renewals;
+}
+
+bool Registry::renew_quietly(TableGroup tables, const RenewalTerms& terms) {
+  std::string statement;
+  for (const IncarnationTable& table : tables) {
+    const std::string prefix = table.name.substr(0, table.name.size() - 1);
+    statement += statement.empty() ? fmt::format("SELECT {}_catalog(),", prefix) : " AND";
+    statement += fmt::format(" {}_quiet($1::text, {}::interval, {}, {})", prefix,
+                             patience_of(terms), terms.end_is_sign, terms.tag_seen);
+  }
+  const Result result = query(statement, {launch_.self.tag});
+  seen_catalog_ = result.text(0, 0);
+  return result.text(0, 1) == "t";
 }
 
 void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_for,

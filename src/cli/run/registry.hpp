@@ -28,6 +28,7 @@ struct IncarnationTable {
   bool has_revision_5 = false;  // it takes test connections and shutdowns, and times stalls
   bool has_revision_6 = false;  // it stops fenced workers
   bool has_revision_7 = false;  // wrappers can recover its jobs, and report lost candidates
+  bool has_revision_8 = false;  // it has the quiet renewal
 };
 
 // Tables that are served in one transaction.
@@ -50,6 +51,7 @@ struct Renewal {
   Renewed result = Renewed::missing;
   bool is_witness = false;    // it is this wrapper's turn to check on the others
   bool is_check_due = false;  // the wrappers recover the queue, and may have work to do
+  bool is_quiet = false;      // no request to stop the worker is waiting
 };
 
 // What a witness learns in its turn.
@@ -139,6 +141,8 @@ class Registry {
   virtual Route enroll(const std::string& table, const Incarnation& incarnation);
   // One for each table, in order.
   virtual std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
+  // See queues/common/renewal.sql. If it returns false, renew() must follow.
+  bool renew_quietly(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
   void report_candidates(TableGroup tables, std::span<const LostCandidate> lost);

@@ -269,11 +269,23 @@ RenewalTerms Renewer::renewal_terms(TableGroup group) const {
           .reconnected = reconnected};
 }
 
+// A wrapper that had the last turn as a witness is likely to get the next one too.
+bool Renewer::may_be_quiet(TableGroup group, const RenewalTerms& terms) const {
+  return !terms.will_freeze && !terms.reconnected &&
+         std::ranges::all_of(group, [this](const IncarnationTable& table) {
+           const Registration& known = tables_.at(table.name);
+           return table.has_revision_8 && !known.is_witness && !known.is_troubled;
+         });
+}
+
 void Renewer::renew(TableGroup group) {
   // The server starts the lease later than this, however long the reply takes.
   const Clock::Time sent = launch_.now();
   const RenewalTerms terms = renewal_terms(group);
-  const std::vector<Renewal> renewals = registry_.renew(group, terms);
+  const std::vector<Renewal> renewals =
+      may_be_quiet(group, terms) && registry_.renew_quietly(group, terms)
+          ? std::vector(group.size(), Renewal{.result = Renewed::yes, .is_quiet = true})
+          : registry_.renew(group, terms);
   // A standby that has a later commit has this one too.
   if (will_freeze_ && !terms.is_durable) {
     registry_.renew(group.first(1), renewal_terms(group.first(1)));
@@ -296,6 +308,7 @@ void Renewer::apply(Registration& registration, const Renewal& renewal, Clock::T
     registration.release_due = renewal.result == Renewed::release_due;
     registration.is_witness = renewal.is_witness;
     registration.is_check_due = renewal.is_check_due;
+    registration.is_quiet = renewal.is_quiet;
     registration.breaks = registry_.breaks();
   } else if (registration.can_expire && launch_.now() >= registration.lease_end) {
     lease_.lose(fmt::format("its lease has lapsed, and its row in {} is missing", table));
