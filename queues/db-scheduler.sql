@@ -10,9 +10,9 @@
 -- Columns: scheduled_tasks version:integer
 -- Queue: task_name
 -- Running: picked
--- Requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = now(),
--- Requeue: last_failure = now(), consecutive_failures = coalesce(consecutive_failures, 0) + 1,
--- Requeue: version = version + 1
+-- Requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = pg_catalog.now(),
+-- Requeue: last_failure = pg_catalog.now(), consecutive_failures = coalesce(consecutive_failures, 0) OPERATOR(pg_catalog.+) 1,
+-- Requeue: version = version OPERATOR(pg_catalog.+) 1
 -- Worker: picked_by
 -- Started: last_heartbeat
 -- Type: task_name

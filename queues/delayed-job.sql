@@ -11,8 +11,8 @@
 -- Queue: queue
 -- Running: locked_at IS NOT NULL AND failed_at IS NULL
 -- Requeue: locked_at = NULL, locked_by = NULL
--- Fail: locked_at = NULL, locked_by = NULL, failed_at = timezone('UTC', now()),
--- Fail: last_error = 'worker died (deaths in a row: ' || ql3_deaths || ')'
+-- Fail: locked_at = NULL, locked_by = NULL, failed_at = pg_catalog.timezone('UTC', pg_catalog.now()),
+-- Fail: last_error = 'worker died (deaths in a row: ' OPERATOR(pg_catalog.||) ql3_deaths OPERATOR(pg_catalog.||) ')'
 -- Pid: substring(locked_by FROM ' pid:(\d+)$')
 -- Worker: locked_by
 -- Started: locked_at

@@ -11,8 +11,8 @@
 -- Queue: queue_name
 -- Running: status = 'RUNNING'
 -- Requeue: status = 'READY', started_at = NULL
--- Fail: status = 'FAILED', finished_at = now(), exception_class_path = 'builtins.RuntimeError',
--- Fail: traceback = 'RuntimeError: worker died (deaths in a row: ' || ql3_deaths || ')'
+-- Fail: status = 'FAILED', finished_at = pg_catalog.now(), exception_class_path = 'builtins.RuntimeError',
+-- Fail: traceback = 'RuntimeError: worker died (deaths in a row: ' OPERATOR(pg_catalog.||) ql3_deaths OPERATOR(pg_catalog.||) ')'
 -- Worker: worker_ids ->> -1
 -- Started: started_at
 -- Type: task_path

@@ -15,13 +15,15 @@
 -- Index: ql3_locked (locked_at, id) WHERE locked_at IS NOT NULL
 -- Timeout-fix: split the job, because graphile-worker's limit of 4 hours is fixed
 
--- Section: notes
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or add this option to
--- run() or runOnce(). It needs { EventEmitter } from "node:events" and os from "node:os".
+-- Section: probes
+-- Without "ql3 run", add this option to run() or runOnce(). It needs { EventEmitter } from "node:events"
+-- and os from "node:os".
 --   events: new EventEmitter().on("worker:create", ({ ctx, worker: { workerPool, workerId } }) =>
 --     workerPool._withPgClient((client) => client.query(
 --       `INSERT INTO ql3_queue.ql3_workers VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`,
 --       [ctx ? workerPool.id : workerId, os.hostname(), process.pid])).catch(console.error)),
+
+-- Section: notes
 -- Timeout: graphile-worker still unlocks a live job after 4 hours, and has no setting for that
 -- limit. Split longer jobs, or raise minResetLockedInterval and maxResetLockedInterval to make the
 -- check rarer. It also runs soon after each worker starts.
@@ -91,14 +93,6 @@ BEGIN
     DROP TABLE IF EXISTS ql3_queue.ql3_workers;
     CREATE VIEW ql3_queue.ql3_workers AS SELECT * FROM ql3_home.ql3_workers;
   END IF;
-END $$;
-
--- A record belongs to a worker and not to a job, so it outlasts that worker's jobs by a day.
-CREATE OR REPLACE FUNCTION ql3_home.job_holders() RETURNS SETOF text
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  RETURN QUERY SELECT DISTINCT job.incarnation::text COLLATE "default"
-                 FROM ql3_home.source AS job WHERE job.incarnation IS NOT NULL;
 END $$;
 
 -- Only the first job of a batch needs work.
@@ -223,6 +217,7 @@ CREATE OR REPLACE FUNCTION ql3_home.change_job(
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   job record;
 BEGIN
   SELECT id::bigint, attempts::integer, max_attempts::integer, run_at::timestamptz, job_queue_id::bigint,

@@ -11,13 +11,13 @@
 -- Queue: queue
 -- Running: reserved_at IS NOT NULL
 -- Requeue: reserved_at = NULL
--- Type: payload::json ->> 'displayName'
+-- Type: payload::json OPERATOR(pg_catalog.->>) 'displayName'
 -- Waiting: reserved_at IS NULL
 -- Due: to_timestamp(available_at)
 -- Own-worker: NULL::text, to_timestamp(reserved_at), NULL::timestamptz
 
 -- Section: notes
--- Worker identity: ql3 run --presume-dead 60s -- php artisan queue:work --tries=3
+-- Use a COMMAND such as: php artisan queue:work --tries=3
 -- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
 -- --presume-dead, raise it above your longest job.

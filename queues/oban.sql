@@ -17,8 +17,9 @@
 -- Timeout-fix: raise Lifeline's rescue_after above your longest job
 
 -- Section: notes
--- Timeout: the Lifeline plugin, if enabled, still restarts a live job after rescue_after (1 hour).
--- Once every node has --presume-dead, raise it above your longest job.
+-- Timeout: Lifeline still restarts a live job after rescue_after. In Python it is always on, with
+-- 5 minutes. In Elixir it is an optional plugin, with 1 hour. Once every node has --presume-dead, raise
+-- it above your longest job.
 -- Limitation: SQL cannot call a worker's backoff/1. A job is requeued immediately after its first
 -- death, and with Oban's default backoff after that. In Elixir, only Oban.Notifiers.Postgres
 -- receives the wake-up notification.
@@ -50,6 +51,7 @@ CREATE OR REPLACE FUNCTION ql3_home.change_job(
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   queue constant text := 'default';  -- for a table without this column
   utc_now constant timestamp := now() AT TIME ZONE 'UTC';
   -- Citus rejects an UPDATE that computes these two itself.

@@ -16,18 +16,20 @@
 -- Transition: ql3_put_back
 -- Index: ql3_by_state (state, started_on, id)
 -- Index: WHERE pg_catalog.num_nonnulls(started_on) OPERATOR(pg_catalog.>) 0
+-- Tag-url: DATABASE_URL
 -- Uses: names
 -- Retired: ql3_started ql3_active ql3_taken ql3_pg_boss_finished
 -- Timeout-fix: raise expireInSeconds and heartbeatSeconds above your longest job
 
--- Section: notes
--- Worker identity: start each worker with
--- "ql3 run --presume-dead 60s --tag-url DATABASE_URL -- COMMAND".
--- Without that, pg-boss 12.36 and later records its host and PID, if you leave application_name unset.
+-- Section: probes
+-- Without "ql3 run", pg-boss 12.36 and later records its host and PID, if you leave application_name unset.
 -- With an older release, or with your own pool (option `db`), give pg-boss or that pool this option:
 --   application_name: `${os.hostname()}:${process.pid}`
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
+
+-- Section: notes
+-- pg-boss takes the tag only from its URL, so --tag-url must name the variable that holds it.
 -- Timeout: pg-boss still restarts a live job after expireInSeconds (15 minutes), or after
 -- heartbeatSeconds without a heartbeat. Once every worker has --presume-dead, raise them above your
 -- longest job.
@@ -113,6 +115,7 @@ SELECT j.id, j.started_on, j.name, w.host, w.pid
 CREATE OR REPLACE FUNCTION ql3_home.dead_letter(job jsonb, schema_version integer)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   queue jsonb;
   letter jsonb;
 BEGIN
@@ -230,6 +233,14 @@ SELECT j.id,
                             WHERE name = twin.queue AND id = j.id))
 $$;
 
+-- This includes a job that waits behind another with its ID.
+CREATE OR REPLACE FUNCTION ql3_home.jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT a.job_id::text
+  FROM (SELECT * FROM ql3_home.records WHERE incarnation IN (SELECT unnest(workers)) OFFSET 0) AS a
+ WHERE (SELECT state = 'active' AND started_on = a.started_on FROM ql3_queue.jobs WHERE name = a.queue AND id = a.job_id)
+$$;
+
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -255,6 +266,7 @@ CREATE OR REPLACE FUNCTION ql3_home.change_job(
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   -- These stand in for columns that only some releases have.
   heartbeat_on constant timestamptz := NULL;
   retry_delay_max constant integer := NULL;

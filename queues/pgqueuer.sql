@@ -8,13 +8,14 @@
 -- Schema: public
 -- Table: pgqueuer
 -- Columns: pgqueuer id:integer queue_manager_id updated heartbeat status entrypoint attempts:integer
+-- Tag-url: DATABASE_URL
 -- Queue: entrypoint
 -- Running: status = 'picked'
--- Requeue: status = 'queued', queue_manager_id = NULL, updated = now()
--- Fail: status = 'failed', queue_manager_id = NULL, updated = now()
--- Then: SELECT pg_notify('ch_pgqueuer', json_build_object(
+-- Requeue: status = 'queued', queue_manager_id = NULL, updated = pg_catalog.now()
+-- Fail: status = 'failed', queue_manager_id = NULL, updated = pg_catalog.now()
+-- Then: SELECT pg_catalog.pg_notify('ch_pgqueuer', pg_catalog.json_build_object(
 -- Then: 'channel', 'ch_pgqueuer', 'type', 'table_changed_event', 'operation', 'update',
--- Then: 'table', 'pgqueuer', 'sent_at', now())::text)
+-- Then: 'table', 'pgqueuer', 'sent_at', pg_catalog.now())::text)
 -- Type: entrypoint
 -- Waiting: status = 'queued'
 -- Waiting: AND entrypoint NOT IN (SELECT entrypoint FROM ql3_queue.jobs WHERE status = 'picked')
@@ -22,9 +23,23 @@
 -- Own-worker: queue_manager_id::text, NULL::timestamptz, heartbeat::timestamptz
 
 -- Section: notes
--- Worker identity: ql3 run --presume-dead 60s --tag-url DATABASE_URL -- pgq run app:main
--- asyncpg takes the tag only from its URL, so name the variable that holds it.
+-- asyncpg takes the tag only from its URL, so --tag-url must name the variable that holds it.
 -- Timeout: pgqueuer still restarts a live job whose heartbeat stalls for heartbeat_timeout (30 s).
 -- Once every worker has --presume-dead, raise it if a job can block the event loop.
 -- Limitation: a death does not count toward max_attempts. When ql3 fails a job, it is held as with
 -- on_failure="hold". Schedules are not covered.
+
+-- Section: install
+-- pgqueuer reads a job's status and its statistics from the log. Both tables may have a prefix.
+CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  log constant text := format('%I.%I', ql3_given.schema(), ql3_given.table_name() || '_log');
+BEGIN
+  IF ql3_home.table_or_none(log) = log THEN
+    PERFORM ql3_home.enter_owner_path();
+    EXECUTE format('INSERT INTO %s (job_id, status, entrypoint, priority)'
+                   ' SELECT id, status, entrypoint, priority FROM %s WHERE id = $1', log, 'ql3_queue.jobs')
+      USING job_id::bigint;
+  END IF;
+END $$;

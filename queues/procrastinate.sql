@@ -14,14 +14,15 @@
 -- Retired: ql3_procrastinate_doing ql3_procrastinate_finished
 -- Retired: ql3_procrastinate_attempts_taken_at
 
--- Section: notes
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its connections
--- HOST:PID:
+-- Section: probes
+-- Without "ql3 run", name each worker's connections HOST:PID:
 --   PsycopgConnector(kwargs={"application_name": f"{socket.gethostname()}:{os.getpid()}"})
 -- Build the name in the worker's process, after any fork. PostgreSQL cuts it at 63 bytes, so a host
 -- name of 63 bytes or more needs "ql3 run".
 -- Poolers: a name set by a pooler may be another client's, and is ignored. Set PgBouncer's
 -- application_name_add_host = 1, or attach with --trust-pooler if every worker sets a name.
+
+-- Section: notes
 -- Timeout: Procrastinate restarts no job by itself. A task of yours that retries get_stalled_jobs()
 -- can restart a live job: remove it, or raise seconds_since_heartbeat and stalled_worker_timeout.
 -- Limitation: SQL cannot read a task's retry strategy, so a task with retry=False is rerun too.
@@ -203,7 +204,7 @@ BEGIN
   -- Procrastinate's functions and triggers use unqualified names. Other roles may be able to
   -- create in its schema, so from here on every call has exact argument types.
   PERFORM set_config('search_path',
-                     format('%I, pg_temp', (parse_ident('ql3_queue.procrastinate_jobs'))[1]), true);
+                     format('%I, %s', (parse_ident('ql3_queue.procrastinate_jobs'))[1], ql3_home.owner_path()), true);
   IF NOT must_fail THEN
     BEGIN
       PERFORM ql3_queue.procrastinate_retry_job_v2(

@@ -50,6 +50,7 @@ CREATE OR REPLACE FUNCTION ql3_home.change_job(
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   queue constant text := 'default';  -- for a table without this column
   channel constant text := (parse_ident('ql3_queue.river_job'))[1] || '.river_insert';
   job record;

@@ -21,9 +21,11 @@
 -- Retired: ql3_solid_queue_claimed ql3_solid_queue_finished
 -- Retired: ql3_solid_queue_attempts_listed_at
 
+-- Section: probes
+-- Without "ql3 run", Solid Queue records the host and PID itself. That does not recover the jobs of a
+-- container or host that never returns.
+
 -- Section: notes
--- Worker identity: Solid Queue records the host and PID itself. To recover the jobs of a container
--- or host that never returns, start it with "ql3 run --presume-dead 60s -- bin/jobs".
 -- Timeout: Solid Queue still fails a live job whose process sends no heartbeat for
 -- process_alive_threshold (5 minutes). Under --presume-dead, raise it if workers can stall that long.
 -- If a forked worker is killed, Solid Queue fails its jobs with ProcessExitError. ql3 retries them
@@ -92,6 +94,7 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_home.release_slot(slot_key text, app_now timestamp)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   blocked record;
 BEGIN
   PERFORM FROM ql3_queue.solid_queue_semaphores WHERE key = slot_key AND value = 0 FOR UPDATE;
@@ -256,6 +259,7 @@ CREATE OR REPLACE FUNCTION ql3_home.change_job(
 RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant text := ql3_home.enter_owner_path();
   claim record;
   job record;
   app_now timestamp;

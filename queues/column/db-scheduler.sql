@@ -1,4 +1,4 @@
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s -- java -jar app.jar
+-- Use a COMMAND such as: java -jar app.jar
 -- Name the scheduler after the environment variable: db-scheduler.scheduler-name=${QL3_WORKER:}
 -- Limitation: the table stores no start, so --max-runtime counts from the last heartbeat.

@@ -4,7 +4,8 @@
 -- Only the adapter's job_rows and sampled_rows read the job table. PL/pgSQL hides their queries from the
 -- planner, so that Citus joins their result on the coordinator, which alone has ql3's objects.
 
-DROP FUNCTION IF EXISTS ql3_home.job_rows(boolean), ql3_home.job_rows(text), ql3_home.running_job(text);
+DROP FUNCTION IF EXISTS ql3_home.job_rows(boolean), ql3_home.job_rows(boolean, text[]), ql3_home.job_rows(text),
+                        ql3_home.running_job(text);
 
 CREATE INDEX IF NOT EXISTS ql3_home_incarnations_tag ON ql3_home.incarnations (left(id, 20));
 
@@ -54,7 +55,7 @@ SELECT left(incarnation, 20), incarnation, incarnation_state, incarnation_status
                       AND ql3_home.may_take_jobs(substr(other.id, 22)::name))
 $$;
 
--- "ql3 watch" sets this while it reads the jobs of a claim. Otherwise it is NULL.
+-- A watcher or a check sets this while it reads a batch of jobs. Otherwise it is NULL.
 CREATE OR REPLACE FUNCTION ql3_home.wanted_ids() RETURNS text[] LANGUAGE sql STABLE AS $$
 SELECT nullif(current_setting('ql3_source.wanted_ids', true), '')::text[]
 $$;
@@ -67,6 +68,10 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT true $$;
 
 -- Supervisors call this every few seconds.
 CREATE OR REPLACE FUNCTION ql3_home.prune() RETURNS void LANGUAGE sql AS $$ SELECT $$;
+
+-- The pruning of a check. Returns whether there is more to do.
+CREATE OR REPLACE FUNCTION ql3_home.prune_batch(is_first boolean, is_recent boolean) RETURNS boolean
+LANGUAGE sql AS $$ SELECT false $$;
 
 -- Without a supervisor: how soon a wrapper should call the function above, or NULL if there is no need.
 CREATE OR REPLACE FUNCTION ql3_home.upkeep_pause() RETURNS interval

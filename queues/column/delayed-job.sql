@@ -1,4 +1,4 @@
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s -- bin/rails jobs:work
+-- Use a COMMAND such as: bin/rails jobs:work
 -- Put the environment variable QL3_WORKER in the worker's name, in an initializer:
 --   Delayed::Worker.prepend(Module.new { def name; "#{ENV['QL3_WORKER']} #{super}"; end })

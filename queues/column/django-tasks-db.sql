@@ -1,3 +1,3 @@
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s --
+-- Use a COMMAND such as:
 --   sh -c 'exec python manage.py db_worker --no-reload --worker-id "${QL3_WORKER:-worker}"'

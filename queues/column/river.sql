@@ -1,8 +1,7 @@
 -- River without a trigger.
 
 -- Section: identity
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", and put the
--- environment variable QL3_WORKER in its client ID. Each client needs an ID of its own.
+-- Put the environment variable QL3_WORKER in each client ID. Each client needs an ID of its own.
 --   river.Config{ID: os.Getenv("QL3_WORKER"), ...}
 
 -- Section: install

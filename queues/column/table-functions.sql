@@ -53,14 +53,31 @@ BEGIN
   END;
 END $$;
 
--- Replaces that of defaults.sql. A job's deaths are forgotten only if its next attempt is seen to run.
--- And a launcher may write the row of a job whose process has crashed already.
+-- Replaces that of defaults.sql. A short attempt may never be seen to run, but the row can still name it.
+-- Nothing less ends a record, because it also guards a live job whose taker has not replaced the dead
+-- worker's name. --requeue may set the start too, and a pool keeps its name when a child dies.
+CREATE OR REPLACE FUNCTION ql3_home.prune_batch(is_first boolean, is_recent boolean) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  forgotten bigint;
+BEGIN
+  PERFORM ql3_home.intact(true);
+  PERFORM ql3_home.prune() WHERE is_first;
+  DELETE FROM ql3_home.records AS a
+   WHERE id = ANY (ARRAY(SELECT id FROM ql3_home.records ORDER BY random() LIMIT 200))
+     AND (SELECT ql3_worker <> '' AND ql3_started > a.lost_at AND ql3_xmin IS DISTINCT FROM a.row_xmin
+                 AND (ql3_worker <> a.worker_name OR ql3_started > a.requeued_at)
+            FROM ql3_home.resting_row(a.id::text, a.keys));
+  GET DIAGNOSTICS forgotten = ROW_COUNT;
+  RETURN forgotten > 100;
+END $$;
+
+-- Replaces that of defaults.sql. A job's deaths are forgotten only if its next attempt is seen, which is
+-- likely to come soon. And a launcher may write the row of a job whose process has crashed already.
 CREATE OR REPLACE FUNCTION ql3_home.upkeep_pause() RETURNS interval
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  RETURN CASE WHEN EXISTS (SELECT FROM ql3_home.records WHERE deaths > 0 AND requeued_at > now() - interval '1 hour')
-              THEN interval '2 s'
-              WHEN EXISTS (SELECT FROM ql3_home.records WHERE deaths > 0)
-                   OR EXISTS (SELECT FROM ql3_home.incarnations WHERE ended_at > now() - interval '1 min')
-              THEN interval '10 s' END;
+  RETURN least((SELECT least(greatest((now() - requeued_at) / 2, '2 s'), '1 min')
+                  FROM ql3_home.records WHERE deaths > 0 ORDER BY requeued_at DESC LIMIT 1),
+               (SELECT interval '10 s' FROM ql3_home.incarnations WHERE ended_at > now() - interval '1 min' LIMIT 1));
 END $$;

@@ -75,13 +75,34 @@ LANGUAGE sql STABLE AS $$
 SELECT run_id::text, lost_at, incarnation, incarnation_state FROM ql3_home.listed_jobs(wanted::text)
 $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT j.id::text
+  FROM ql3_home.job_rows(true, ARRAY(SELECT left(unnest(workers || pools), 20))) AS j
+ WHERE ql3_home.tag_in(j.worker_name COLLATE "C") IN (SELECT left(unnest(workers), 20))
+    OR EXISTS (SELECT FROM unnest(pools) AS pool
+                WHERE left(pool, 20) = ql3_home.tag_in(j.worker_name COLLATE "C")
+                  AND ql3_home.child_state(pool, ql3_home.job_pid(j.id::text, j.keys), NULL, j.started_at,
+                                           j.started_at) = 'child_exited')
+$$;
+
+-- Only a stop needs the job's row, for which Citus asks a node.
 CREATE OR REPLACE FUNCTION ql3_home.is_sole_holder(job_id anyelement, worker text) RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  its_id constant text := job_id;
+  known record;
+  its_lost_at timestamptz;
 BEGIN
-  RETURN NOT EXISTS (SELECT FROM ql3_home.records WHERE id = job_id AND ql3_home.is_delayed(deaths, requeued_at))
-     AND (ql3_home.can_fail() OR NOT EXISTS (
-            SELECT FROM ql3_home.job_rows(job_id::text) AS j LEFT JOIN ql3_home.records AS a ON a.id = j.id
-             WHERE ql3_home.limit_doubt(worker, j.id::text, j.lost_at, coalesce(a.deaths, 0)) IS NOT NULL));
+  SELECT deaths, ql3_home.is_delayed(deaths, requeued_at) AS is_delayed INTO known
+    FROM ql3_home.records WHERE id = job_id;
+  IF known.is_delayed OR ql3_home.can_fail() THEN
+    RETURN known.is_delayed IS NOT TRUE;
+  END IF;
+  IF EXISTS (SELECT FROM ql3_home.stops AS s WHERE s.incarnation = worker AND s.job_id = its_id) THEN
+    SELECT lost_at INTO its_lost_at FROM ql3_home.job_rows(its_id);
+  END IF;
+  RETURN ql3_home.limit_doubt(worker, its_id, its_lost_at, coalesce(known.deaths, 0)) IS NULL;
 END $$;
 
 -- A job that was requeued and has no record any more has ended by itself since.

@@ -5,11 +5,10 @@
 -- Timeout-fix: raise that timeout above your longest job
 
 -- Section: identity
--- Start each worker with "ql3 run --presume-dead 60s -- COMMAND", and have it write the environment
--- variable QL3_WORKER anywhere in the column of --worker.
+-- Have each worker write the environment variable QL3_WORKER anywhere in the column of --worker.
 -- Limitation: every statement that takes a job must set both --worker and --started. A job that is
 -- taken without that still names an earlier worker, and can be requeued when that one dies.
--- ql3 reads the running rows at each survey. A large table needs an index for --running.
+-- ql3 reads the running rows at each check. A large table needs an index for --running.
 
 -- Section: install
 CREATE TABLE IF NOT EXISTS ql3_home.records (

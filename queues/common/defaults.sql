@@ -32,12 +32,14 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT false $$;
 CREATE OR REPLACE FUNCTION ql3_home.noted_queue(noted text) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$ SELECT noted $$;
 
--- The workers that may hold a running job.
-CREATE OR REPLACE FUNCTION ql3_home.job_holders() RETURNS SETOF text
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  RETURN QUERY SELECT ql3_home.named_incarnations();
-END $$;
+-- The IDs of the running jobs that name one of these workers, or a child of one of these pools that has
+-- ended. It may return others too, but it must include those that running_jobs holds back.
+CREATE OR REPLACE FUNCTION ql3_home.jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT id::text FROM ql3_home.running_jobs(ql3_home.intact_when_planned())
+ WHERE incarnation IN (SELECT unnest(workers || pools))
+   AND (incarnation <> ALL (pools) OR incarnation_state IN ('child_exited', 'lapsed'))
+$$;
 
 -- For an event of outbox.sql: the columns that identify a locked job, with their values as text.
 CREATE OR REPLACE FUNCTION ql3_home.event_key(job_id text, job_key text) RETURNS jsonb

@@ -71,9 +71,25 @@ CREATE TRIGGER ql3_guard
   BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_home.incarnations
   FOR EACH STATEMENT EXECUTE FUNCTION ql3_home.incarnation_guard();
 
+-- A renewal without a lease changes no indexed value, and finds room on its page. It is then a HOT update,
+-- which stays cheap under an old snapshot. Earlier revisions had an index on renewed_at.
+ALTER TABLE ql3_home.incarnations SET (fillfactor = 10),
+  ADD COLUMN IF NOT EXISTS leased_at timestamptz GENERATED ALWAYS AS (CASE WHEN freezes THEN renewed_at END) STORED;
+DO $ql3$
+DECLARE
+  former regclass;
+BEGIN
+  FOR former IN
+    SELECT i.oid FROM pg_catalog.pg_class AS i JOIN pg_catalog.pg_class AS t USING (relnamespace, relowner)
+     WHERE t.reltype = pg_catalog.pg_typeof(NULL::ql3_home.incarnations)::oid AND i.relname = 'ql3_home_incarnations_leased'
+  LOOP
+    EXECUTE pg_catalog.format('DROP INDEX %s', former);
+  END LOOP;
+END $ql3$;
+
 -- With these, a renewal reads only the rows that need work.
-CREATE INDEX IF NOT EXISTS ql3_home_incarnations_leased
-  ON ql3_home.incarnations (role, renewed_at) WHERE ended_at IS NULL AND freezes;
+CREATE INDEX IF NOT EXISTS ql3_home_incarnations_lease
+  ON ql3_home.incarnations (role, leased_at) WHERE ended_at IS NULL AND leased_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS ql3_home_incarnations_ended
   ON ql3_home.incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
 
@@ -202,8 +218,7 @@ BEGIN
      SET ended_at = moment, how = 'expired'
    WHERE id = ANY (ARRAY(
            SELECT id FROM ql3_home.incarnations
-            WHERE role = session_user AND ended_at IS NULL AND freezes
-              AND renewed_at < moment - me.lease * 1.5
+            WHERE role = session_user AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5
               AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
               FOR UPDATE SKIP LOCKED));
 

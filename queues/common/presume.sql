@@ -39,8 +39,9 @@ $$;
 
 -- A transition calls this first if its verdict rests on a presumption. The row locks order it with
 -- a renewal: either the wrapper is back and the job stays, or the wrapper will learn of the requeue.
+DROP FUNCTION IF EXISTS ql3_home.presumption_holds(text, text, timestamptz);
 CREATE OR REPLACE FUNCTION ql3_home.presumption_holds(
-  judged_id text, judged_run text, judged_lost_at timestamptz)
+  judged_id text, judged_run text, judged_lost_at timestamptz, named text)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   attempt record;
@@ -49,6 +50,13 @@ DECLARE
   worker record;
   blockers integer[] := '{}';
 BEGIN
+  -- A killed container can have thousands of jobs. Once one was requeued, the presumption is as final as
+  -- an exit for the others, provided that the worker that the verdict names is their only holder.
+  PERFORM FROM ql3_home.incarnations WHERE id = named AND presumption_used AND ended_at IS NULL FOR UPDATE;
+  IF FOUND AND ql3_home.attempt_holders(judged_id, named) = ARRAY[named] THEN
+    RETURN set_config('ql3_cache.presumed', ARRAY[named]::text, true) IS NOT NULL;
+  END IF;
+
   attempt := ql3_home.stop_attempt(judged_id, judged_run, judged_lost_at);
   IF attempt.holder_state IS DISTINCT FROM 'presumed' THEN
     RETURN false;

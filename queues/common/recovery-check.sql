@@ -1,143 +1,214 @@
 -- One check of a queue that the wrappers recover; see recovery.sql.
+--
+-- A check searches for the jobs of dead workers, recovers them in batches, enforces --max-runtime, and
+-- prunes. A call ends after each step that takes locks. So no worker waits for more than one step, and a
+-- slow step undoes no other. Any wrapper can continue a check.
 
--- What a supervisor's probe would pass to the transition; see src/client/evidence/incarnation.
-CREATE OR REPLACE FUNCTION ql3_home.death_evidence(
-  worker text, state text, wait_status integer, silence jsonb, recoverer text)
-RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+-- How far the check has come. No verdict depends on this row, and a check starts again without it.
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_home.check_progress (
+  stage       text,         -- search, limit, prune or prune_more; NULL between two checks
+  fresh       text[],       -- the IDs of the jobs to evaluate
+  retries     text[],       -- likewise, of those in recovery_tries, which come after all others
+  passed      bigint,       -- how many jobs the search has found that are still running
+  batch_size  integer,
+  noted_at    timestamptz,
+  pruned_at   timestamptz,
+  limit_error text          -- why --max-runtime could not be enforced
+);
+DELETE FROM ql3_home.check_progress;
+
+-- Some of the running jobs that name a dead worker or a dead child, of these workers or of all. The source
+-- cannot tell: it hides a job during the delay of a crash loop, and names no worker for one with a doubt.
+CREATE OR REPLACE FUNCTION ql3_home.suspect_jobs(
+  news jsonb, passed bigint, OUT ids text[], OUT are_all boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_custom_plan AS $$
 DECLARE
-  its_name constant text :=
-    concat_ws(' on ', worker, (SELECT nullif(host, '') FROM ql3_home.incarnations WHERE id = worker));
-  evidence jsonb := jsonb_build_object('incarnation', worker, 'ended', state,
-                                       'observed', state IN ('exited', 'child_exited'));
-  summary text;
+  most constant integer := 20000;
+  dead text[];
+  pools text[];
 BEGIN
-  CASE state
-    WHEN 'exited' THEN
-      summary := format('ql3 run observed that worker %s exited', its_name);
-      IF wait_status & 127 <> 0 THEN
-        evidence := evidence || jsonb_build_object('signal', wait_status & 127);
-        summary := format('%s on signal %s', summary, wait_status & 127);
-      ELSIF wait_status IS NOT NULL THEN
-        evidence := evidence || jsonb_build_object('exit_status', wait_status >> 8);
-        summary := format('%s with status %s', summary, wait_status >> 8);
-      END IF;
-    WHEN 'child_exited' THEN
-      summary := format('ql3 run observed that the job''s process exited, while worker %s kept running', its_name);
-    WHEN 'expired' THEN
-      summary := format('the lease of worker %s expired; it is assumed to be dead or frozen, provided that its '
-                        'kernel and clock kept running', its_name);
-    WHEN 'presumed' THEN
-      evidence := evidence || jsonb_build_object('rule', silence -> 'rule');
-      summary := format('is presumed dead by the rule "%s": %s', silence ->> 'rule',
-                        CASE silence ->> 'rule'
-                          WHEN 'closed' THEN format('all its connections have been closed for %s s', silence ->> 'closed_for')
-                          ELSE format('it has been silent for %s s', silence ->> 'after') END);
-      IF silence -> 'sessions' <> '[]' THEN
-        evidence := evidence || jsonb_build_object('sessions', silence -> 'sessions');
-        summary := format('%s; a requeue terminates its open sessions %s', summary, silence -> 'sessions');
-      END IF;
-      evidence := evidence || jsonb_build_object('presumption', summary);
-      summary := format('worker %s %s', its_name, summary);
-  END CASE;
-  IF silence -> 'shutdown' = 'true' THEN
-    evidence := evidence || '{"shutdown": true}';
-    summary := summary || '; it was shut down by SIGTERM or SIGINT';
+  SELECT coalesce(array_agg(incarnation) FILTER (WHERE is_dead), '{}'),
+         coalesce(array_agg(incarnation) FILTER (WHERE NOT is_dead), '{}')
+    INTO dead, pools
+    FROM ql3_home.incarnation_states, LATERAL (SELECT incarnation_state NOT IN ('running', 'lapsed')) AS s (is_dead)
+   WHERE (news IS NULL OR news ? incarnation)
+     AND (is_dead OR incarnation IN (SELECT incarnation FROM ql3_home.child_exits WHERE NOT is_session));
+  ids := '{}';
+  IF dead || pools <> '{}' THEN
+    PERFORM ql3_home.intact(true);  -- another role's view may have taken the table's name
+    ids := ARRAY(SELECT id FROM ql3_home.jobs_of(dead, pools) AS id OFFSET passed LIMIT most);
   END IF;
-  RETURN evidence || jsonb_build_object('summary', format('%s; recovered by %s', summary, recoverer));
+  are_all := cardinality(ids) < most;
 END $$;
 
--- Whether a running job may name a dead worker. The source cannot tell: it hides a job during the delay
--- of a crash loop, which lasts for up to an hour, and it names no worker for a job with a doubt.
-CREATE OR REPLACE FUNCTION ql3_home.names_the_dead() RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  named constant text[] := ARRAY(SELECT ql3_home.job_holders());
+-- Adds these jobs to the lists, unless they are parked or wait for their next try.
+CREATE OR REPLACE FUNCTION ql3_home.list_jobs(INOUT progress ql3_home.check_progress, ids text[], held text[])
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_nestloop = off AS $$
 BEGIN
-  RETURN EXISTS (SELECT FROM ql3_home.incarnation_states
-                  WHERE incarnation = ANY (named) AND incarnation_state NOT IN ('running', 'lapsed'))
-         OR EXISTS (SELECT FROM ql3_home.deaths WHERE died_at > now() - interval '1 day' AND NOT failed)
-            AND EXISTS (SELECT FROM ql3_home.incarnations
-                         WHERE id = ANY (named) AND child_exited_at > now() - interval '61 min');
+  SELECT array_agg(id) FILTER (WHERE t.job_id IS NULL) || progress.fresh,
+         progress.retries || array_agg(id ORDER BY t.tried_at) FILTER (WHERE t.job_id IS NOT NULL)
+    INTO progress.fresh, progress.retries
+    FROM unnest(ids) AS id LEFT JOIN ql3_home.recovery_tries AS t ON t.job_id = id
+   WHERE id NOT IN (SELECT unnest(held || progress.fresh || progress.retries))
+     AND (now() BETWEEN t.tried_at AND t.tried_at + least(2 ^ least(t.tries, 5), 30) * interval '1 s') IS NOT TRUE;
 END $$;
 
--- The verdicts for the next batch, the number of dead workers' jobs, and how many of those could be tried
--- now. Jobs that were tried in vain get a batch of their own, after all others. Only a witness can terminate
--- the transaction of a presumed worker, so a wrapper that has ended leaves such a job to the next one.
-CREATE OR REPLACE FUNCTION ql3_home.next_verdicts(
-  held text[], own_host text, own_pid integer, is_witness boolean,
-  OUT verdicts jsonb, OUT listed bigint, OUT ready bigint, OUT are_retries boolean)
+-- Evaluates and recovers the next batch of the lists. `reply` is NULL if none of its jobs could be tried.
+CREATE OR REPLACE FUNCTION ql3_home.recover_batch(
+  INOUT progress ql3_home.check_progress, registry regnamespace, job_kind text, me record, OUT reply jsonb)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  signature constant text := format('ql3 run on %s, PID %s', own_host, own_pid);
-  supervisor constant text :=
-    format('ql3-run:%s:%s', regexp_replace(left(own_host, 100), '[^A-Za-z0-9._-]', '_', 'g'), own_pid);
+  are_retries constant boolean := progress.fresh = '{}';
+  list constant text[] := CASE WHEN are_retries THEN progress.retries ELSE progress.fresh END;
+  size constant integer := least(progress.batch_size, cardinality(list));
+  rest text[] := list[size + 1:];
+  verdicts jsonb;
+  outcome record;
 BEGIN
-  WITH dead AS MATERIALIZED (
-    SELECT id::text COLLATE "C" AS id, run_id::text AS run_id, lost_at, incarnation::text COLLATE "C" AS worker,
-           incarnation_state AS state, incarnation_status AS wait_status, incarnation_silence AS silence
-      FROM ql3_home.source
-     WHERE incarnation_state IN ('exited', 'child_exited', 'expired', 'presumed') AND lost_at IS NOT NULL
-  ), forgotten AS (
-    DELETE FROM ql3_home.recovery_tries WHERE job_id NOT IN (SELECT id FROM dead)
-  ), candidates AS MATERIALIZED (
-    SELECT dead.*, t.tried_at
-      FROM dead LEFT JOIN ql3_home.recovery_tries AS t ON t.job_id = dead.id
-     WHERE dead.id NOT IN (SELECT unnest(held))
-       AND (is_witness OR (silence -> 'sessions' <> '[]') IS NOT TRUE)
-       AND (now() BETWEEN t.tried_at AND t.tried_at + least(2 ^ least(t.tries, 5), 30) * interval '1 s') IS NOT TRUE
-  ), batch AS MATERIALIZED (
-    SELECT * FROM candidates
-     WHERE tried_at IS NULL OR (SELECT bool_and(tried_at IS NOT NULL) FROM candidates)
-     ORDER BY tried_at, state = 'presumed', lost_at LIMIT 1000
-  ), deaths AS MATERIALIZED (
-    SELECT *, ql3_home.death_evidence(worker, state, wait_status, silence, signature) AS evidence
-      FROM (SELECT worker, state, wait_status, silence, jsonb_agg(to_jsonb(batch) ORDER BY tried_at, lost_at) AS jobs,
-                   min(tried_at) AS first_tried_at
-              FROM batch GROUP BY 1, 2, 3, 4) AS each_death)
-  SELECT jsonb_agg(jsonb_build_object('id', job -> 'id', 'run_id', job -> 'run_id', 'lost_at', job -> 'lost_at',
-                                      'verdict', 'not_running', 'evidence', evidence, 'supervisor', supervisor)
-                   ORDER BY first_tried_at, state = 'presumed', worker, nth),
-         (SELECT count(*) FROM dead), (SELECT count(*) FROM candidates), bool_or(first_tried_at IS NOT NULL)
-    INTO verdicts, listed, ready, are_retries
-    FROM deaths, jsonb_array_elements(jobs) WITH ORDINALITY AS each_job (job, nth);
+  BEGIN
+    verdicts := ql3_home.verdicts_for(list[:size], me.host, me.pid, me.is_live);
+    IF verdicts IS NOT NULL THEN
+      outcome := ql3_home.apply_verdicts(registry, job_kind, verdicts);
+    END IF;
+  EXCEPTION WHEN query_canceled THEN
+    IF size = 1 THEN
+      RAISE;
+    END IF;
+    progress.batch_size := greatest(size / 8, 1);
+    reply := '{}';
+    RETURN;
+  END;
+
+  IF verdicts IS NOT NULL THEN
+    reply := jsonb_build_object('kind', job_kind, 'recovered', outcome.applied, 'jobs', outcome.report);
+    progress.passed := greatest(progress.passed - outcome.applied, 0);
+    IF outcome.reached = jsonb_array_length(verdicts) THEN
+      progress.batch_size := least(2 * progress.batch_size, 1000);
+    ELSIF are_retries AND outcome.applied = 0 THEN
+      rest := '{}';  -- Jobs that fail slowly must not keep the wrapper from its other queues.
+    ELSE
+      progress.batch_size := greatest(outcome.reached, size / 4);
+      rest := ARRAY(SELECT verdict ->> 'id' FROM jsonb_array_elements(verdicts) AS verdict OFFSET outcome.reached) || rest;
+    END IF;
+  END IF;
+  IF are_retries THEN
+    progress.retries := rest;
+  ELSE
+    progress.fresh := rest;
+  END IF;
 END $$;
 
--- Applies one batch, and notes the jobs that are left. `report` is for the wrapper's log: the number of
--- recovered jobs, and some of the jobs with their fate or their first error.
-CREATE OR REPLACE FUNCTION ql3_home.apply_verdicts(
-  registry regnamespace, job_kind text, verdicts jsonb, OUT reached bigint, OUT applied bigint, OUT report jsonb)
+-- Stops the worker of one job that has overrun --max-runtime, as a supervisor does. Returns the error, if any.
+CREATE OR REPLACE FUNCTION ql3_home.enforce_limit(registry regnamespace, job_kind text) RETURNS text
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  results jsonb;
+  job jsonb;
+  reply jsonb;
 BEGIN
-  -- A notice to a wrapper that has exited meanwhile would end the session, and undo the batch.
-  PERFORM set_config('ql3_cache.reported', 'on', true);
-  EXECUTE format('SELECT jsonb_agg(r) FROM %s.ql3_watch_apply($1, $2, $3) AS r', registry)
-     INTO results USING job_kind, verdicts, 'ql3_home.requeue'::text;
-  WITH outcomes AS MATERIALIZED (
-    SELECT * FROM ROWS FROM (jsonb_to_recordset(results) AS (job_id text, result text, error text))
-                  WITH ORDINALITY AS r (job_id, result, error, nth)
-  ), recovered AS (
-    DELETE FROM ql3_home.recovery_tries WHERE job_id IN (SELECT job_id FROM outcomes WHERE result = 'applied')
-  ), tried AS (
-    INSERT INTO ql3_home.recovery_tries AS t
-    SELECT DISTINCT ON (job_id) job_id, 1, clock_timestamp(), error FROM outcomes WHERE result IN ('failed', 'stale')
-        ON CONFLICT (job_id) DO UPDATE SET tries = t.tries + 1, tried_at = excluded.tried_at, error = excluded.error
-    RETURNING job_id, tries)
-  SELECT count(*), count(*) FILTER (WHERE result = 'applied'), to_jsonb(ARRAY(
-           SELECT jsonb_build_object(
-                    'id', job_id,
-                    'fate', CASE WHEN result = 'failed' THEN 'error' WHEN error IS NULL THEN 'requeued' ELSE 'ended' END,
-                    'reason', CASE WHEN result = 'failed' THEN error
-                                   ELSE verdicts -> (nth::integer - 1) #>> '{evidence,summary}' END)
-             FROM outcomes
-            WHERE result = 'applied' OR result = 'failed' AND job_id IN (SELECT job_id FROM tried WHERE tries = 1)
-            ORDER BY result = 'applied' AND error IS NULL, nth LIMIT 10))
-    INTO reached, applied, report
-    FROM outcomes;
+  -- A new hold waits for this lock, so no stop is requested after the hold has committed.
+  EXECUTE format('LOCK TABLE %s.ql3_watch_holds IN ROW SHARE MODE', registry);
+  EXECUTE format($first$
+    SELECT job FROM jsonb_array_elements($2) WITH ORDINALITY AS overdue (job, nth)
+     WHERE NOT EXISTS (SELECT FROM %s.ql3_watch_holds WHERE kind = $1 AND id IN ('', job ->> 'id'))
+     ORDER BY nth LIMIT 1$first$, registry)
+     INTO job USING job_kind, ql3_home.stop_overdue();
+  IF job IS NOT NULL THEN
+    reply := ql3_home.requeue_stop(job || '{"action": "automatic"}');
+  END IF;
+  IF reply ->> 'result' = 'requested' THEN
+    EXECUTE format('SELECT %s.ql3_watch_log($1, $2, $3)', registry)
+      USING job_kind, '{}'::jsonb[], jsonb_build_array(jsonb_build_object(
+        'at', clock_timestamp(), 'actor', session_user, 'role_set', session_user, 'action', 'stop_worker',
+        'kind', job_kind, 'id', job -> 'id', 'reason', 'the job has overrun --max-runtime',
+        'before', jsonb_build_object('run_id', job -> 'run_id'),
+        'after', reply - '{result,other_jobs,others_fail}'::text[], 'origin', reply -> 'request'));
+  END IF;
+  RETURN NULL;
+EXCEPTION WHEN lock_not_available THEN
+  RETURN NULL;  -- The next check tries again.
+WHEN OTHERS OR query_canceled THEN
+  RETURN left(SQLERRM, 500);
 END $$;
 
--- Does a supervisor's upkeep, and recovers one batch of jobs. The caller names no job and no verdict.
+-- The last stage. A pruning that fails or times out is left to a later check.
+CREATE OR REPLACE FUNCTION ql3_home.prune_for_check(INOUT progress ql3_home.check_progress)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  is_first constant boolean := progress.stage = 'prune';
+  is_recent constant boolean := (progress.pruned_at BETWEEN now() - interval '1 min' AND now()) IS TRUE;
+BEGIN
+  progress.stage := NULL;
+  progress.pruned_at := CASE WHEN is_recent THEN progress.pruned_at ELSE now() END;
+  IF ql3_home.prune_batch(is_first, is_recent) THEN
+    progress.stage := 'prune_more';
+  ELSIF NOT is_recent OR NOT is_first THEN
+    PERFORM ql3_home.prune_takes();
+  END IF;
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+  NULL;
+END $$;
+
+-- Makes the next steps of the check. `is_open`: a running job may name a dead worker.
+CREATE OR REPLACE FUNCTION ql3_home.advance_check(
+  job_kind text, me record, news jsonb, INOUT is_open boolean, OUT reply jsonb)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  registry constant regnamespace := ql3_home.registry(job_kind);
+  progress ql3_home.check_progress;
+  held text[];
+  suspects record;
+  batch record;
+BEGIN
+  EXECUTE format('SELECT ARRAY(SELECT id FROM %s.ql3_watch_holds WHERE kind = $1)', registry)
+     INTO held USING job_kind;
+  SELECT * INTO progress FROM ql3_home.check_progress;
+  IF progress.stage IS NULL OR abs(date_part('epoch', now() - progress.noted_at)) > 10 THEN
+    progress := ROW('search', '{}', '{}', 0, 1000, NULL, progress.pruned_at, progress.limit_error);
+  END IF;
+  IF '' = ANY (held) THEN  -- a pause
+    progress := ROW('prune', '{}', '{}', 0, 1000, NULL, progress.pruned_at, NULL);
+    is_open := true;
+  ELSIF news IS NOT NULL AND (is_open OR progress.stage <> 'search') THEN
+    -- A new death goes before the jobs that earlier ones have left.
+    suspects := ql3_home.suspect_jobs(news, 0);
+    progress := ql3_home.list_jobs(progress, suspects.ids, held);
+    is_open := is_open OR suspects.ids <> '{}';
+  END IF;
+
+  WHILE reply IS NULL LOOP
+    IF progress.fresh <> '{}' OR progress.retries <> '{}' AND progress.stage <> 'search' THEN
+      batch := ql3_home.recover_batch(progress, registry, job_kind, me);
+      progress := batch.progress;
+      reply := batch.reply;
+    ELSIF progress.stage = 'search' THEN
+      suspects := ql3_home.suspect_jobs(NULL, progress.passed);
+      DELETE FROM ql3_home.recovery_tries
+       WHERE progress.passed = 0 AND suspects.are_all AND job_id NOT IN (SELECT unnest(suspects.ids));
+      progress := ql3_home.list_jobs(progress, suspects.ids, held);
+      progress.passed := progress.passed + cardinality(suspects.ids);
+      progress.stage := CASE WHEN NOT suspects.are_all THEN 'search'
+                             WHEN ql3_home.settings() ? 'max_runtime_ms' THEN 'limit' ELSE 'prune' END;
+      is_open := progress.passed > 0;
+      -- The wrapper of a crashed worker may have time for only one call.
+      CONTINUE WHEN NOT me.is_live AND progress.fresh <> '{}';
+    ELSIF progress.stage = 'limit' THEN
+      progress.limit_error := ql3_home.enforce_limit(registry, job_kind);
+      progress.stage := 'prune';
+      reply := '{}';
+    ELSE
+      progress := ql3_home.prune_for_check(progress);
+      reply := '{}';
+    END IF;
+    EXIT WHEN clock_timestamp() > statement_timestamp() + interval '1 s';
+  END LOOP;
+
+  progress.noted_at := clock_timestamp();
+  DELETE FROM ql3_home.check_progress;
+  INSERT INTO ql3_home.check_progress SELECT (progress).*;
+  reply := coalesce(reply, '{}') || jsonb_build_object('next', CASE WHEN progress.stage IS NULL THEN 'done' ELSE 'more' END);
+END $$;
+
+-- One call of a check. The caller names no job and no verdict.
 -- In the result, `next` is "done", "more" if the caller should call again, or "busy" during another check.
 -- The settings are those of a watcher's calls. With row_security off, a policy that could hide jobs
 -- raises an error instead.
@@ -148,16 +219,12 @@ SET TimeZone = 'UTC' SET DateStyle = 'ISO, YMD' SET IntervalStyle = postgres AS 
 DECLARE
   me record;
   state record;
-  registry regnamespace;
-  held text[];
   news jsonb;
-  batch record;
-  outcome record;
-  reply jsonb := '{"next": "done"}';
-  stays_open boolean := true;
+  step record;
+  pause interval;
 BEGIN
   IF NOT EXISTS (SELECT FROM ql3_home.recovery) THEN
-    RETURN reply;
+    RETURN '{"next": "done"}';
   ELSIF current_setting('transaction_isolation') <> 'read committed' THEN
     RAISE invalid_transaction_state USING MESSAGE = 'recovery needs the isolation level READ COMMITTED';
   END IF;
@@ -172,48 +239,28 @@ BEGIN
   END;
   IF state.kind IS NULL OR ql3_home.is_attached(state.kind) THEN
     DELETE FROM ql3_home.recovery WHERE kind = state.kind;
-    RETURN reply;
+    RETURN '{"next": "done"}';
   END IF;
 
   -- 2. The news are read before the jobs, so a death during this check stays due.
   SELECT jsonb_object_agg(id, ARRAY[released_at, presumed_at, child_exited_at]::text) INTO news
     FROM ql3_home.incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at];
-  registry := ql3_home.registry(state.kind);
-  EXECUTE format('SELECT ARRAY(SELECT id FROM %s.ql3_watch_holds WHERE kind = $1)', registry)
-     INTO held USING state.kind;
+  step := ql3_home.advance_check(state.kind, me, news, state.is_open);
 
-  -- 3. An empty ID among the holds is a pause.
-  PERFORM ql3_home.prune(), ql3_home.prune_takes();
-  IF '' <> ALL (held) THEN
-    stays_open := ql3_home.names_the_dead();
-    IF stays_open OR EXISTS (SELECT FROM ql3_home.child_exits WHERE NOT is_session) THEN
-      batch := ql3_home.next_verdicts(held, me.host, me.pid, me.is_live);
-      stays_open := stays_open OR batch.listed > 0;
-      IF batch.ready > 0 THEN
-        outcome := ql3_home.apply_verdicts(registry, state.kind, batch.verdicts);
-        reply := jsonb_build_object(
-          'next', CASE WHEN batch.ready > outcome.reached AND (outcome.applied > 0 OR NOT batch.are_retries)
-                       THEN 'more' ELSE 'done' END,
-          'kind', state.kind, 'recovered', outcome.applied, 'jobs', outcome.report);
-      END IF;
-    ELSE
-      DELETE FROM ql3_home.recovery_tries;
-    END IF;
-  END IF;
-
-  -- 4. While a death is open, the checks slow down from one in 2 s to one in 10 s. A renewal needs the
+  -- 3. While a death is open, the checks slow down from one in 2 s to one in 10 s. A renewal needs the
   -- row of its wrapper, so these locks come last.
   state.died_at := CASE WHEN news IS NULL THEN state.died_at ELSE clock_timestamp() END;
+  pause := ql3_home.check_pause();
   UPDATE ql3_home.recovery
-     SET is_open = stays_open, died_at = state.died_at, error = NULL,
+     SET is_open = step.is_open, died_at = state.died_at, error = NULL,
          turn_ends_at = CASE WHEN NOT me.is_live THEN turn_ends_at
-                             WHEN reply ->> 'next' = 'more' THEN clock_timestamp() + interval '5 s' END,
+                             WHEN step.reply ->> 'next' = 'more' THEN clock_timestamp() + interval '5 s' END,
          due_at = clock_timestamp() + CASE
-                    WHEN reply ->> 'next' = 'more' THEN '0'
-                    WHEN stays_open THEN least(greatest((now() - state.died_at) / 10, '2 s'), '10 s')
-                    ELSE coalesce(ql3_home.upkeep_pause(), '1 min') END;
+                    WHEN step.reply ->> 'next' = 'more' THEN '0'
+                    WHEN step.is_open THEN least(greatest((now() - state.died_at) / 10, '2 s'), '10 s', pause)
+                    ELSE coalesce(pause, '1 min') END;
   UPDATE ql3_home.incarnations SET checked = (news ->> id)::timestamptz[]
    WHERE id = ANY (ARRAY(SELECT id FROM ql3_home.incarnations
                           WHERE id = ANY (ARRAY(SELECT jsonb_object_keys(news))) FOR NO KEY UPDATE SKIP LOCKED));
-  RETURN reply;
+  RETURN step.reply;
 END $$;

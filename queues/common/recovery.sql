@@ -92,6 +92,42 @@ BEGIN
     USING MESSAGE = format('kind %s is not registered; repair it with: ql3 setup', job_kind);
 END $$;
 
+-- The loss of ql3's schema takes the row above with it. Its repair chooses the wrappers, unless a watcher
+-- reports. One that cannot read the queue reports that it has stopped, but keeps its session. A watcher
+-- that is overlooked here takes the queue over again.
+DO $$
+DECLARE
+  job_kind constant text := ql3_home.settings() ->> 'kind';
+  old_tables constant oid[] := current_setting('ql3_preset.old_tables');
+  is_watched boolean;
+BEGIN
+  UPDATE ql3_home.recovery SET due_at = least(due_at, now());  -- for new options
+  IF ql3_given.installed_revision() IN (1, 2) OR ql3_home.is_attached(job_kind)
+     OR (CASE WHEN ql3_given.installed_revision() BETWEEN 3 AND 6 THEN 'ql3_home.incarnations'::regclass
+              ELSE 'ql3_home.recovery'::regclass END) = ANY (old_tables) THEN
+    RETURN;
+  END IF;
+  EXECUTE format($reports$
+    SELECT EXISTS (SELECT FROM %s.ql3_watch_reports
+                    WHERE kind = $1 AND seen_at > now() - interval '13 s'
+                      AND (NOT stopped OR EXISTS (SELECT FROM pg_stat_activity
+                                                   WHERE datname = current_catalog AND application_name = 'ql3 watch')))
+    $reports$, ql3_home.registry(job_kind)) INTO is_watched USING job_kind;
+  INSERT INTO ql3_home.recovery SELECT job_kind WHERE NOT is_watched;
+EXCEPTION WHEN object_not_in_prerequisite_state OR undefined_table THEN
+  NULL;  -- The registration of a new queue chooses who recovers it.
+END $$;
+
+-- How soon a check is needed although no worker has died, or NULL.
+CREATE OR REPLACE FUNCTION ql3_home.check_pause() RETURNS interval
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  max_runtime constant interval := (ql3_home.settings() ->> 'max_runtime_ms') || ' milliseconds';
+BEGIN
+  RETURN least(ql3_home.upkeep_pause(),
+               CASE WHEN max_runtime IS NOT NULL THEN least(greatest(max_runtime / 10, '2 s'), '1 min') END);
+END $$;
+
 -- Whether a check is due, and no wrapper has the turn. The server's time may step back, so a time
 -- that lies too far ahead counts as past.
 CREATE OR REPLACE FUNCTION ql3_home.is_check_due() RETURNS boolean
@@ -153,7 +189,7 @@ BEGIN
   IF NOT FOUND OR NOT ql3_home.is_check_due() THEN
     RETURN false;
   END IF;
-  IF state.is_open OR ql3_home.upkeep_pause() IS NOT NULL
+  IF state.is_open OR ql3_home.check_pause() IS NOT NULL
      OR EXISTS (SELECT FROM ql3_home.incarnations
                  WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at]) THEN
     UPDATE ql3_home.recovery SET turn_ends_at = clock_timestamp() + interval '5 s';

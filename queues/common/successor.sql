@@ -28,7 +28,7 @@ BEGIN
      ORDER BY 2
   LOOP
     EXIT WHEN (late.time_left <= interval '15 s') IS NOT TRUE;
-    IF EXISTS (SELECT FROM ql3_home.source AS job WHERE job.incarnation = late.id) THEN
+    IF ql3_home.incarnation_has_job(left(late.id, 20)) THEN
       RETURN greatest(ceil(date_part('epoch', late.time_left) * 1000), 0);
     END IF;
   END LOOP;

@@ -25,7 +25,8 @@ BEGIN
   IF current_setting('ql3_cache.intact', true) IS DISTINCT FROM 'on' THEN
     PERFORM ql3_home.intact(false), set_config('ql3_cache.intact', 'on', true);
   END IF;
-  IF ql3_home.is_known_dead(wanted::text, judged_run, judged_lost_at, row_version) IS NOT TRUE THEN
+  IF ql3_home.is_known_dead(wanted::text, judged_run, judged_lost_at, row_version,
+                            evidence ->> 'ended') IS NOT TRUE THEN
     SELECT incarnation, incarnation_state INTO worker, worker_state
       FROM ql3_home.running_job(wanted)
      WHERE run_id::bigint = judged_run::bigint AND lost_at = judged_lost_at;
@@ -97,6 +98,9 @@ BEGIN
   END IF;
   IF may_have_limits THEN
     PERFORM ql3_home.require_attempt(judged_id, known.keys, true);
+  END IF;
+  IF must_fail THEN
+    PERFORM ql3_home.log_failure(judged_id);
   END IF;
   unused := ql3_home.after_requeue(judged_id, must_fail);
   RETURN CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;

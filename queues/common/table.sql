@@ -111,6 +111,25 @@ BEGIN
   RETURN QUERY SELECT * FROM ql3_home.source;
 END $$;
 
+-- Replaces that of leases.sql. The source computes a job's worker, so a condition on that reads every job.
+CREATE OR REPLACE FUNCTION ql3_home.incarnation_has_job(text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  worker constant text := $1 || '/' || session_user::text;
+  wanted ql3_queue.id_type;
+BEGIN
+  PERFORM ql3_home.intact(true);
+  FOR wanted IN SELECT * FROM ql3_home.jobs_of(ARRAY[worker], '{}') LOOP
+    IF EXISTS (SELECT FROM ql3_home.running_job(wanted) WHERE incarnation = worker) THEN
+      RETURN true;
+    END IF;
+  END LOOP;
+  RETURN false;
+END $$;
+
+-- What the library does besides --fail when a job fails. A preset that declares the options may replace it.
+CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
+
 CREATE VIEW ql3_inline.column_damage AS
 SELECT coalesce(
          (SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'

@@ -18,7 +18,7 @@ BEGIN
     RETURN false;
   END IF;
   IF is_presumed THEN
-    IF NOT ql3_home.presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+    IF NOT ql3_home.presumption_holds(judged_id, judged_run, judged_lost_at, evidence ->> 'incarnation') THEN
       RETURN false;
     END IF;
   END IF;

@@ -1,3 +1,4 @@
+-- Tag-url: SPRING_DATASOURCE_URL
+
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s --tag-url SPRING_DATASOURCE_URL -- java -jar app.jar
--- JDBC takes the tag only from its URL, so name the variable that holds it.
+-- JDBC takes the tag only from its URL, so --tag-url must name the variable that holds it.

@@ -23,6 +23,12 @@ SELECT pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(
        pg_catalog.concat('0', pg_catalog.current_setting('ql3_cache.noted_until', true))::pg_catalog.float8
 $$;
 
+-- Whether this transaction may write the optional note with this key, which it then does without waiting
+-- for another. PostgreSQL can report a lock timeout as a cancellation, and that would fail the fetch.
+CREATE OR REPLACE FUNCTION ql3_home.may_note(notes regclass, key text) RETURNS boolean LANGUAGE sql AS $$
+SELECT pg_try_advisory_xact_lock(notes::oid::integer, hashtext(key COLLATE "C"))
+$$;
+
 -- The {host, pid} of this session's worker, if the connection's name tells them.
 CREATE OR REPLACE FUNCTION ql3_home.host_and_pid() RETURNS text[]
 LANGUAGE sql IMMUTABLE AS $$ SELECT '{}'::text[] $$;

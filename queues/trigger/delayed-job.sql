@@ -1,2 +1,2 @@
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s -- bin/rails jobs:work
+-- Use a COMMAND such as: bin/rails jobs:work

@@ -1,2 +1,2 @@
 -- Section: identity
--- Worker identity: ql3 run --presume-dead 60s -- python manage.py db_worker --no-reload
+-- Use a COMMAND such as: python manage.py db_worker --no-reload

@@ -62,8 +62,13 @@ DECLARE
   is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
   unused constant text := set_config('ql3_transition.is_running', 'on', true);
+  presumed text[];  -- the holders that presumption_holds has locked
 BEGIN
-  IF ql3_home.has_fence() AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
+  IF ql3_home.has_fence() AND is_presumed THEN
+    presumed := current_setting('ql3_cache.presumed');
+    PERFORM ql3_home.fence_attempt(array_agg(taker), job_key, evidence)
+       FROM unnest(ql3_home.attempt_takers(judged_id, presumed[1])) AS taker WHERE taker = ANY (presumed);
+  ELSIF ql3_home.has_fence() AND NOT coalesce(evidence ? 'ended', false) THEN
     PERFORM ql3_home.fence_attempt(
       ql3_home.dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
       coalesce(evidence, '{}'));

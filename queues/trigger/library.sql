@@ -89,23 +89,25 @@ END $$;
 
 -- For prune. Matching by ctid spares a record that was renewed meanwhile, and EXECUTE plans for today's
 -- table sizes. The records may be the only trace of a take; see takers.sql.
-CREATE OR REPLACE FUNCTION ql3_home.delete_finished() RETURNS void
+DROP FUNCTION IF EXISTS ql3_home.delete_finished();
+CREATE OR REPLACE FUNCTION ql3_home.delete_finished(most integer, OUT deleted bigint)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   EXECUTE $prune$
     WITH pruned AS (
       DELETE FROM ql3_home.records
        WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_home.records
-                                WHERE ctid = ANY (ARRAY(SELECT * FROM ql3_home.finished_records()))
+                                WHERE ctid = ANY (ARRAY(SELECT * FROM ql3_home.finished_records() LIMIT $1))
                                   FOR UPDATE SKIP LOCKED))
       RETURNING *)
-    SELECT setval(last_take, moment)
-      FROM (SELECT NULL::timestamptz AS taken_at) AS none,
-           LATERAL (SELECT date_part('epoch', taken_at)::bigint FROM pruned
-                     ORDER BY 1 DESC NULLS LAST LIMIT 1) AS latest (moment),
-           CAST(pg_get_serial_sequence('ql3_home.takers', 'last_take') AS regclass) AS last_take
-     WHERE moment > coalesce(pg_sequence_last_value(last_take), 0)
-  $prune$;
+    SELECT (SELECT count(*) FROM pruned), (
+      SELECT setval(last_take, moment)
+        FROM (SELECT NULL::timestamptz AS taken_at) AS none,
+             LATERAL (SELECT date_part('epoch', taken_at)::bigint FROM pruned
+                       ORDER BY 1 DESC NULLS LAST LIMIT 1) AS latest (moment),
+             CAST(pg_get_serial_sequence('ql3_home.takers', 'last_take') AS regclass) AS last_take
+       WHERE moment > coalesce(pg_sequence_last_value(last_take), 0))
+  $prune$ INTO deleted USING most;
 END $$;
 
 -- Replaces that of leases.sql, which would read the job table.

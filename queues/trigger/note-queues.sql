@@ -16,7 +16,7 @@ BEGIN
   IF starts_with(marks, period) IS NOT TRUE THEN
     marks := period;
   END IF;
-  IF strpos(marks, ':' || mark) = 0 AND ql3_home.takes_fit() THEN
+  IF strpos(marks, ':' || mark) = 0 AND ql3_home.takes_fit() AND ql3_home.may_note('ql3_home.queue_takes', mark) THEN
     INSERT INTO ql3_home.queue_takes
     VALUES (its_name, coalesce(its_worker, ''), statement_timestamp(), current_setting('TimeZone'))
         ON CONFLICT (worker, name) DO UPDATE SET taken_at = excluded.taken_at;

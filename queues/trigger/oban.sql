@@ -4,10 +4,11 @@
 -- Index: WHERE attempted_at IS NOT NULL
 
 -- Section: identity
--- Worker identity: start each node with "ql3 run --presume-dead 60s -- COMMAND". In Elixir, pass its
--- tag to the repo in config/runtime.exs:
+-- In Elixir, pass the worker's tag to the repo in config/runtime.exs:
 --   parameters: [application_name: System.get_env("PGAPPNAME", "")]
--- Or name each node HOST:PID there. In Kubernetes, Elixir's default name is enough.
+
+-- Section: probes
+-- Without "ql3 run", name each node HOST:PID. In Kubernetes, Elixir's default name is enough.
 --   config :my_app, Oban, node: "#{elem(:inet.gethostname(), 1)}:#{System.pid()}"
 -- A name of the form HOST:PORT, such as web:8080, cannot be told from HOST:PID. ql3 would find no
 -- such process, and requeue a live job. Use that form for nothing else.

@@ -1,3 +1,12 @@
+-- After a rename, another role could create a view under the job table's name. Two fetches that
+-- prune at once could each wait for a record that the other has deleted.
+CREATE OR REPLACE FUNCTION ql3_home.may_prune() RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT pg_get_userbyid(relowner) = current_user FROM pg_class WHERE oid = to_regclass('ql3_queue.jobs'))
+         AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer, 'ql3_home.records'::regclass::oid::integer);
+END $$;
+
 -- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
 -- costs less than a write at the end of every job. A larger table is scanned less often. Nested
 -- loops are disabled because they take quadratic time when the statistics show too few running jobs.
@@ -16,20 +25,30 @@ BEGIN
   IF pg_trigger_depth() = 0 AND size > 512 * 1024 AND current_setting('ql3_cache.pruned', true) = state THEN
     RETURN;
   END IF;
-  -- After a rename, another role could create a view under the job table's name. Two fetches that
-  -- prune at once could each wait for a record that the other has deleted.
-  IF NOT ql3_home.is_serializable() AND random() * size < budget
-     AND (SELECT pg_get_userbyid(relowner) = current_user
-            FROM pg_class WHERE oid = to_regclass('ql3_queue.jobs'))
-     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
-                                   'ql3_home.records'::regclass::oid::integer) THEN
-    PERFORM ql3_home.delete_finished();
+  IF NOT ql3_home.is_serializable() AND random() * size < budget AND ql3_home.may_prune() THEN
+    PERFORM ql3_home.delete_finished(NULL);
     IF pg_trigger_depth() = 0 THEN
       PERFORM set_config('ql3_cache.pruned', state, false);
     END IF;
   END IF;
 EXCEPTION WHEN OTHERS THEN
   NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- The pruning of a check. A worker that takes one of these jobs again waits for the commit, so a
+-- transaction deletes few records. Returns whether there are more.
+-- is_first: this is the first batch. is_recent: another check has pruned within a minute.
+CREATE OR REPLACE FUNCTION ql3_home.prune_batch(is_first boolean, is_recent boolean) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_nestloop = off SET jit = off AS $$
+DECLARE
+  most constant integer := 2000;
+  size constant bigint := pg_relation_size('ql3_home.records');
+BEGIN
+  IF is_first AND (is_recent AND size > 512 * 1024 OR random() * size > 2048 * 1024)
+     OR ql3_home.may_prune() IS NOT TRUE THEN
+    RETURN false;
+  END IF;
+  RETURN ql3_home.delete_finished(most) = most;
 END $$;
 
 -- Without a supervisor: how soon a wrapper should call the function above, or NULL if there is no need.

@@ -3,9 +3,8 @@
 -- Index: ql3_river_started (state, attempted_at, id)
 -- Index: WHERE attempted_at IS NOT NULL AND finalized_at IS NULL
 
--- Section: identity
--- Worker identity: start each worker with "ql3 run --presume-dead 60s -- COMMAND", or name its client
--- HOST:PID.
+-- Section: probes
+-- Without "ql3 run", name each client HOST:PID.
 -- In Kubernetes, River's default client ID is enough.
 --   host, _ := os.Hostname()
 --   river.Config{ID: fmt.Sprintf("%s:%d", host, os.Getpid()), ...}

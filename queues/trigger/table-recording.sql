@@ -246,7 +246,8 @@ BEGIN
     CREATE TRIGGER ql3_bypassed AFTER INSERT OR UPDATE ON ql3_queue.jobs
       FOR EACH STATEMENT EXECUTE FUNCTION ql3_home.bypassed();
     ALTER TABLE ql3_queue.jobs ENABLE REPLICA TRIGGER ql3_bypassed;
-    -- A repair follows a time in which the triggers did not work.
-    PERFORM ql3_home.note_missed_write();
+    -- A repair follows a time in which the triggers did not work. For "ql3 doctor", a later time than
+    -- the triggers' argument shows that they have missed a write since.
+    PERFORM setval('ql3_home.missed_at', floor(1e6 * attach::numeric)::bigint);
   END IF;
 END $$;

@@ -5,15 +5,18 @@ RETURNS TABLE (keys text[], deaths integer, time_zone text) LANGUAGE sql STABLE 
 SELECT keys, deaths, time_zone FROM ql3_home.known_jobs() WHERE id = wanted
 $$;
 
--- The quotes keep one job's ID from passing for another's entry.
-CREATE OR REPLACE FUNCTION ql3_home.version_entry(job_id text, run_id text, lost_at timestamptz, row_version xid)
+-- The quotes keep one job's ID from passing for another's entry. That of a presumed worker's job serves
+-- only a verdict that rests on the presumption, for which the transition checks that it still holds.
+DROP FUNCTION IF EXISTS ql3_home.version_entry(text, text, timestamptz, xid);
+CREATE OR REPLACE FUNCTION ql3_home.version_entry(
+  job_id text, run_id text, lost_at timestamptz, row_version xid, ended text)
 RETURNS text LANGUAGE sql STABLE AS $$
-SELECT format('(%L %s %s %s)', job_id, run_id, lost_at, row_version)
+SELECT format('(%L %s %s %s %s)', job_id, run_id, lost_at, row_version, (ended = 'presumed') IS TRUE)
 $$;
 
 -- Reading the source costs little more for a batch than for one job. So when "ql3 watch" names its
--- batch, this notes each job whose worker has certainly ended, with the version of its row. That
--- stays true until the row is written, which changes its xmin.
+-- batch, this notes each job whose worker has ended or is presumed dead, with the version of its row.
+-- That stays true until the row is written, which changes its xmin.
 CREATE OR REPLACE FUNCTION ql3_home.read_ahead() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
@@ -22,30 +25,33 @@ DECLARE
 BEGIN
   IF EXISTS (SELECT FROM ql3_home.records OFFSET 200) THEN
     SELECT string_agg(ql3_home.version_entry(s.id::text, s.run_id::text, s.lost_at,
-                                             (SELECT row_xmin FROM ql3_home.records WHERE id = s.id)), '')
+                                             (SELECT row_xmin FROM ql3_home.records WHERE id = s.id),
+                                             s.incarnation_state), '')
       INTO entries
       FROM ql3_home.running_jobs(ql3_home.intact_when_planned()) AS s
-     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired');
+     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired', 'presumed');
   ELSE
     SELECT string_agg(ql3_home.version_entry(s.id::text, s.run_id::text, s.lost_at,
-                                             (SELECT row_xmin FROM ql3_home.records WHERE id = s.id)), '')
+                                             (SELECT row_xmin FROM ql3_home.records WHERE id = s.id),
+                                             s.incarnation_state), '')
       INTO entries
       FROM ql3_home.few_jobs(NULL::ql3_home.source) AS s
-     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired');
+     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired', 'presumed');
   END IF;
   PERFORM set_config('ql3_transition.batch', '', true), set_config('ql3_cache.dead', entries, true);
 END $$;
 
 -- The caller holds the row's lock, which has waited for an uncommitted takeover.
+DROP FUNCTION IF EXISTS ql3_home.is_known_dead(text, text, timestamptz, xid);
 CREATE OR REPLACE FUNCTION ql3_home.is_known_dead(
-  job_id text, judged_run text, judged_lost_at timestamptz, row_version xid)
+  job_id text, judged_run text, judged_lost_at timestamptz, row_version xid, ended text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('ql3_transition.batch', true) <> '' THEN
     PERFORM ql3_home.read_ahead();
   END IF;
   RETURN strpos(current_setting('ql3_cache.dead', true) COLLATE "C",
-                ql3_home.version_entry(job_id, judged_run, judged_lost_at, row_version)) > 0;
+                ql3_home.version_entry(job_id, judged_run, judged_lost_at, row_version, ended)) > 0;
 END $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.before_requeue(job_id text, its_deaths integer) RETURNS void

@@ -82,6 +82,19 @@ SELECT a.id,
     OR a.taken_at + ql3_home.crash_delay(a.deaths) <= statement_timestamp()
 $$;
 
+-- One pass over the records needs no index that workers would pay for. A job nearly always has one holder.
+CREATE OR REPLACE FUNCTION ql3_home.jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT a.id::text
+  FROM (SELECT * FROM ql3_home.records
+         WHERE CASE WHEN cardinality(holders) = 1 THEN holders[1] IN (SELECT unnest(workers || pools))
+                    ELSE holders && workers END OFFSET 0) AS a
+ WHERE (SELECT ql3_home.is_running(j.*) FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys))
+   AND (cardinality(a.holders) > 1 OR a.holders[1] <> ALL (pools)
+        OR ql3_home.child_state(a.holders[1], ql3_home.job_pid(a.id::text, a.keys), NULL, a.taken_at,
+                                a.written_at[1]) = 'child_exited')
+$$;
+
 CREATE OR REPLACE FUNCTION ql3_home.attempt_holders(job_id text, holder text) RETURNS text[]
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

@@ -69,21 +69,22 @@ RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_tim
 DECLARE
   today constant date := statement_timestamp() AT TIME ZONE 'UTC';
   note constant text := concat_ws(' ', attach, today, writer <> '');
+  changed text[];
 BEGIN
   IF current_setting('ql3_cache.takes', true) = note THEN
     RETURN;
   END IF;
   PERFORM set_config('ql3_cache.takes', 'unreported', false);
   BEGIN
-    INSERT INTO ql3_home.takes
-    VALUES (today, writer <> '', ARRAY(
-              SELECT name FROM unnest(ql3_home.changed_columns(old_row, new_row)) AS name
-               WHERE name <> ALL (ql3_home.running_columns())),
-            ql3_home.counted_columns(old_row, new_row))
-        ON CONFLICT DO NOTHING;
-    PERFORM set_config('ql3_cache.takes', note, false);
+    changed := ARRAY(SELECT name FROM unnest(ql3_home.changed_columns(old_row, new_row)) AS name
+                      WHERE name <> ALL (ql3_home.running_columns()));
+    IF ql3_home.may_note('ql3_home.takes', concat(writer <> '', changed)) THEN
+      INSERT INTO ql3_home.takes VALUES (today, writer <> '', changed, ql3_home.counted_columns(old_row, new_row))
+          ON CONFLICT DO NOTHING;
+      PERFORM set_config('ql3_cache.takes', note, false);
+    END IF;
   EXCEPTION WHEN OTHERS OR assert_failure THEN
-    NULL;  -- Another session is adding the same row.
+    NULL;  -- A later take reports it.
   END;
 END $$;
 
@@ -171,10 +172,13 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '10ms' SET enable_seqscan = off SET jit = off AS $$
 BEGIN
   IF jobs = 'ql3_queue.jobs'::regclass THEN
-    DELETE FROM ql3_home.records AS a
-     WHERE id = ANY (ARRAY(SELECT job_id::ql3_queue.id_type FROM ql3_home.deaths
-                            WHERE died_at > now() - interval '1 day' ORDER BY died_at DESC LIMIT 20))
-       AND holders IS NULL AND (SELECT true FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys)) IS NULL;
+    DELETE FROM ql3_home.records
+     WHERE id = ANY (ARRAY(
+             SELECT id FROM ql3_home.records AS a
+              WHERE id = ANY (ARRAY(SELECT job_id::ql3_queue.id_type FROM ql3_home.deaths
+                                     WHERE died_at > now() - interval '1 day' ORDER BY died_at DESC LIMIT 20))
+                AND holders IS NULL AND (SELECT true FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys)) IS NULL
+                FOR UPDATE SKIP LOCKED));
   END IF;
 END $$;
 
@@ -188,6 +192,7 @@ BEGIN
   INSERT INTO ql3_home.takers (id, noted_at, client_name, last_take)
   SELECT 'inserter ' || tag, statement_timestamp(), tag, 0
    WHERE tag IS NOT NULL AND pg_relation_size('ql3_home.takers') < 8 * 1024 * 1024
+     AND ql3_home.may_note('ql3_home.takers', 'inserter ' || tag)
       ON CONFLICT DO NOTHING;
   IF FOUND AND current_setting('transaction_isolation') = 'read committed' THEN
     DELETE FROM ql3_home.takers

@@ -42,7 +42,7 @@ BEGIN
           set_config('ql3_cache.names', marks || CASE WHEN is_new THEN mark ELSE '' END, false);
   BEGIN
     PERFORM setval(pg_get_serial_sequence('ql3_home.takers', 'last_take'), moment);
-    IF NOT is_new THEN
+    IF NOT is_new OR its_name LIKE 'ql3:%' AND NOT ql3_home.may_note('ql3_home.takers', left(its_name, 20)) THEN
       RETURN;
     END IF;
     -- At a higher isolation level, reading the table could make the fetch fail to serialize. Only

@@ -1,6 +1,7 @@
--- ql3 preset for a job table, revision 7
+-- ql3 preset for a job table, revision 8
 --
--- Start each worker with "ql3 run --presume-dead 60s -- COMMAND". Wrap only the process that executes jobs.
+-- Start each worker with: ql3 run --presume-dead 60s -- COMMAND
+-- Wrap only the process that executes jobs.
 -- Limitation: ql3 assumes that the process that marks a job as running also executes it. A job that is
 -- handed to another process without a write to its row can be requeued while it runs. If an API server
 -- or a launcher writes the rows for your workers, do not wrap it. Use --worker and --started instead.
@@ -175,12 +176,12 @@ BEGIN
                oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
           FROM pg_class
          WHERE relkind IN ('r', 'v', 'i', 'I')
-           AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
+           AND (relname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
         UNION ALL
         SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
           FROM pg_proc
-         WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+         WHERE proname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
        ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
   JOIN pg_namespace AS n ON n.oid = o.namespace
  CROSS JOIN LATERAL (
@@ -237,12 +238,12 @@ BEGIN
                oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
           FROM pg_class
          WHERE relkind IN ('r', 'v', 'i', 'I')
-           AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
+           AND (relname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
         UNION ALL
         SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
           FROM pg_proc
-         WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+         WHERE proname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
        ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
   JOIN pg_namespace AS n ON n.oid = o.namespace
  CROSS JOIN LATERAL (
@@ -294,10 +295,10 @@ BEGIN
       CONTINUE WHEN EXISTS (SELECT FROM pg_index
                              WHERE indexrelid = object.oid AND indrelid = '"public"."jobs"'::regclass);
       EXECUTE format('DROP INDEX %s', object.oid::regclass);
-    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[])
+    ELSIF object.type = 'VIEW' AND object.name = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[])
           AND NOT starts_with(object.name, 'ql3_jobs_') THEN
       EXECUTE format('DROP VIEW %s', object.identity);  -- the alias of a table
-    ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) THEN
+    ELSIF object.place <> target AND object.name <> ALL ('{ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) THEN
       BEGIN
         EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
       EXCEPTION WHEN duplicate_table OR duplicate_function OR duplicate_object THEN
@@ -319,7 +320,7 @@ BEGIN
   SELECT c.oid::regclass AS identity INTO object
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
    WHERE pg_get_userbyid(c.relowner) <> current_user
-     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[])
+     AND (n.nspname = 'ql3_queue_jobs'::name AND c.relname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[])
           OR n.nspname = 'public'::name AND c.relname = ''::name);
   IF FOUND THEN
     RAISE 'table % belongs to another role', object.identity
@@ -331,7 +332,7 @@ SET LOCAL check_function_bodies = off;
 
 -- The options of this installation. The planner folds each call to a constant.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_settings() RETURNS jsonb
-LANGUAGE sql IMMUTABLE AS $$ SELECT '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":7,"table":"jobs","trust_pooler":false}'::pg_catalog.jsonb $$;
+LANGUAGE sql IMMUTABLE AS $$ SELECT '{"allow_published":false,"job_table":{"columns":[{"name":"status","operator_schema":"pg_catalog","type":"text","type_schema":"pg_catalog"},{"name":"attempts","operator_schema":"pg_catalog","type":"int4","type_schema":"pg_catalog"}],"key":[{"name":"id","operator_schema":"pg_catalog","type":"int8","type_schema":"pg_catalog"}],"options":{"fail":"status = ''failed''","fail_when":"attempts >= 3","ignore_columns":"","inserter_runs":false,"requeue":"status = ''queued''","running":"status = ''running''","then":"","type":""},"search_path":["public"]},"kind":"jobs","max_deaths":5,"on_death":"retry","own_schema":true,"preset":"table","revision":8,"table":"jobs","trust_pooler":false}'::pg_catalog.jsonb $$;
 
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_has_fence() RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$ SELECT true $$;
@@ -354,8 +355,8 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_waiting_queries(
   OUT search_path text, OUT waiting text, OUT hidden_pause text, OUT hidden_limits text)
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  search_path := 'pg_catalog, "public", pg_temp';
-  waiting := $inspect$SELECT queue, count(*), min(due) FROM (SELECT ''::pg_catalog.text AS queue, CASE WHEN pg_typeof(NULL::timestamptz) = 'timestamp'::regtype
+  search_path := 'pg_catalog, pg_temp';
+  waiting := $inspect$SELECT queue, count(*), min(due) FROM (SELECT ''::pg_catalog.text AS queue, CASE WHEN pg_catalog.pg_typeof(NULL::timestamptz) OPERATOR(pg_catalog.=) 'timestamp'::regtype
      THEN (NULL::timestamptz)::timestamp AT TIME ZONE (SELECT name FROM (SELECT coalesce((SELECT time_zone FROM ql3_queue_jobs.ql3_jobs_attempts WHERE time_zone IS NOT NULL LIMIT 1),
                 (SELECT time_zone FROM $inspect$ || ql3_queue_jobs.ql3_jobs_table_or_none('ql3_queue_jobs.ql3_jobs_queue_takes') || $inspect$ AS t ORDER BY taken_at DESC LIMIT 1),
                 ql3_queue_jobs.ql3_jobs_login_time_zone(), current_setting('TimeZone')) AS name
@@ -438,9 +439,25 @@ CREATE TRIGGER ql3_guard
   BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ql3_queue_jobs.ql3_jobs_incarnations
   FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_guard();
 
+-- A renewal without a lease changes no indexed value, and finds room on its page. It is then a HOT update,
+-- which stays cheap under an old snapshot. Earlier revisions had an index on renewed_at.
+ALTER TABLE ql3_queue_jobs.ql3_jobs_incarnations SET (fillfactor = 10),
+  ADD COLUMN IF NOT EXISTS leased_at timestamptz GENERATED ALWAYS AS (CASE WHEN freezes THEN renewed_at END) STORED;
+DO $ql3$
+DECLARE
+  former regclass;
+BEGIN
+  FOR former IN
+    SELECT i.oid FROM pg_catalog.pg_class AS i JOIN pg_catalog.pg_class AS t USING (relnamespace, relowner)
+     WHERE t.reltype = pg_catalog.pg_typeof(NULL::ql3_queue_jobs.ql3_jobs_incarnations)::oid AND i.relname = 'ql3_jobs_incarnations_leased'
+  LOOP
+    EXECUTE pg_catalog.format('DROP INDEX %s', former);
+  END LOOP;
+END $ql3$;
+
 -- With these, a renewal reads only the rows that need work.
-CREATE INDEX IF NOT EXISTS ql3_jobs_incarnations_leased
-  ON ql3_queue_jobs.ql3_jobs_incarnations (role, renewed_at) WHERE ended_at IS NULL AND freezes;
+CREATE INDEX IF NOT EXISTS ql3_jobs_incarnations_lease
+  ON ql3_queue_jobs.ql3_jobs_incarnations (role, leased_at) WHERE ended_at IS NULL AND leased_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS ql3_jobs_incarnations_ended
   ON ql3_queue_jobs.ql3_jobs_incarnations (role) WHERE ended_at IS NOT NULL AND released_at IS NULL;
 
@@ -569,8 +586,7 @@ BEGIN
      SET ended_at = moment, how = 'expired'
    WHERE id = ANY (ARRAY(
            SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
-            WHERE role = session_user AND ended_at IS NULL AND freezes
-              AND renewed_at < moment - me.lease * 1.5
+            WHERE role = session_user AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5
               AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
               FOR UPDATE SKIP LOCKED));
 
@@ -1114,8 +1130,9 @@ $$;
 
 -- A transition calls this first if its verdict rests on a presumption. The row locks order it with
 -- a renewal: either the wrapper is back and the job stays, or the wrapper will learn of the requeue.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_presumption_holds(text, text, timestamptz);
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_presumption_holds(
-  judged_id text, judged_run text, judged_lost_at timestamptz)
+  judged_id text, judged_run text, judged_lost_at timestamptz, named text)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   attempt record;
@@ -1124,6 +1141,13 @@ DECLARE
   worker record;
   blockers integer[] := '{}';
 BEGIN
+  -- A killed container can have thousands of jobs. Once one was requeued, the presumption is as final as
+  -- an exit for the others, provided that the worker that the verdict names is their only holder.
+  PERFORM FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = named AND presumption_used AND ended_at IS NULL FOR UPDATE;
+  IF FOUND AND ql3_queue_jobs.ql3_jobs_attempt_holders(judged_id, named) = ARRAY[named] THEN
+    RETURN set_config('ql3_preset.worker_0_presumed', ARRAY[named]::text, true) IS NOT NULL;
+  END IF;
+
   attempt := ql3_queue_jobs.ql3_jobs_stop_attempt(judged_id, judged_run, judged_lost_at);
   IF attempt.holder_state IS DISTINCT FROM 'presumed' THEN
     RETURN false;
@@ -1827,7 +1851,7 @@ SELECT format('trigger ql3_taken on %s is missing or disabled', member::regclass
  WHERE relname = 'jobs'::name AND relkind IN ('r', 'p')
    AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'public'::name)) AS jobs,
        (SELECT (SELECT oid FROM pg_namespace WHERE nspname = 'ql3_queue_jobs'::name) OFFSET 0) AS home (oid),
-       unnest('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[]) AS wanted
+       unnest('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job}'::name[]) AS wanted
  WHERE jobs.owner IS DISTINCT FROM coalesce(
          (SELECT proowner FROM pg_proc
            WHERE proname = wanted AND pronamespace = home.oid AND proowner = jobs.owner
@@ -1917,6 +1941,56 @@ BEGIN
   RETURN ql3_queue_jobs.ql3_jobs_intact(true);
 END $$;
 
+-- An application's trigger may name its tables without their schema, and a requeue fires it too.
+
+-- The schemas that the table's owner searches after a login. In one that is shared, another role could
+-- create a function that ql3 would run as the owner. A superuser, the database's owner and the owner's
+-- members are not other roles.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_owner_schemas() RETURNS TABLE (schema name, is_shared boolean)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  owner constant oid := (SELECT relowner FROM pg_class WHERE oid = '"public"."jobs"'::regclass);
+  here record;
+  path text;
+BEGIN
+  SELECT oid, datdba INTO here FROM pg_database WHERE datname = current_catalog;
+  SELECT substr(setting, length('search_path=') + 1) INTO path FROM pg_db_role_setting, unnest(setconfig) AS setting
+   WHERE setrole IN (0, owner) AND setdatabase IN (0, here.oid) AND starts_with(setting, 'search_path=')
+   ORDER BY setrole DESC, setdatabase DESC LIMIT 1;
+  IF NOT FOUND THEN
+    -- Another login must not choose the owner's path with the options of its connection.
+    SELECT CASE WHEN pg_has_role(session_user, owner, 'MEMBER') THEN reset_val ELSE boot_val END INTO path
+      FROM pg_settings WHERE name = 'search_path';
+  END IF;
+  RETURN QUERY
+  SELECT n.nspname, EXISTS (
+           SELECT FROM pg_roles AS other
+            WHERE (has_schema_privilege(other.oid, n.oid, 'CREATE') OR other.oid = n.nspowner)
+              AND NOT pg_has_role(other.oid, owner, 'MEMBER') AND NOT pg_has_role(other.oid, here.datdba, 'MEMBER')
+              AND NOT starts_with(other.rolname, 'pg_'))
+    FROM regexp_matches(path, '"((?:[^"]|"")*)"|([^,[:space:]]+)', 'g') WITH ORDINALITY AS parts (part, nth)
+   CROSS JOIN coalesce(replace(part[1], '""', '"'), lower(part[2] COLLATE "C")) AS spelled
+    JOIN pg_namespace AS n ON n.nspname = CASE spelled WHEN '$user' THEN pg_get_userbyid(owner) ELSE spelled::name END
+   WHERE NOT starts_with(n.nspname, 'pg_')
+   ORDER BY nth;
+END $$;
+
+-- The end of the search path for a write. IMMUTABLE makes the planner call this once for a batch of jobs.
+-- A change to any schema's privileges discards that plan.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_owner_path() RETURNS text
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT concat(string_agg(quote_ident(schema) || ', ', ''), 'pg_temp')
+            FROM ql3_queue_jobs.ql3_jobs_owner_schemas() WHERE NOT is_shared);
+END $$;
+
+-- Each function that writes the queue's tables calls this first. It must have set a search path that ends
+-- with pg_temp, and that clause also undoes this.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_enter_owner_path() RETURNS text LANGUAGE sql AS $$
+SELECT pg_catalog.set_config('search_path', pg_catalog.left(pg_catalog.current_setting('search_path'), -7)
+                                            OPERATOR(pg_catalog.||) ql3_queue_jobs.ql3_jobs_owner_path(), true)
+$$;
+
 -- What every adapter can use, and the functions that it may replace; see README.md.
 --
 -- A function in LANGUAGE sql has no SET clause, so that the planner inlines it. Its caller has set the
@@ -1951,12 +2025,14 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT false $$;
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_noted_queue(noted text) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$ SELECT noted $$;
 
--- The workers that may hold a running job.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_job_holders() RETURNS SETOF text
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  RETURN QUERY SELECT ql3_queue_jobs.ql3_jobs_named_incarnations();
-END $$;
+-- The IDs of the running jobs that name one of these workers, or a child of one of these pools that has
+-- ended. It may return others too, but it must include those that running_jobs holds back.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT id::text FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
+ WHERE incarnation IN (SELECT unnest(workers || pools))
+   AND (incarnation <> ALL (pools) OR incarnation_state IN ('child_exited', 'lapsed'))
+$$;
 
 -- For an event of outbox.sql: the columns that identify a locked job, with their values as text.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_event_key(job_id text, job_key text) RETURNS jsonb
@@ -2017,6 +2093,12 @@ $$;
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_note_is_due() RETURNS boolean LANGUAGE sql STABLE AS $$
 SELECT pg_catalog.date_part('epoch', pg_catalog.statement_timestamp()) OPERATOR(pg_catalog.>=)
        pg_catalog.concat('0', pg_catalog.current_setting('ql3_preset.worker_0_noted_until', true))::pg_catalog.float8
+$$;
+
+-- Whether this transaction may write the optional note with this key, which it then does without waiting
+-- for another. PostgreSQL can report a lock timeout as a cancellation, and that would fail the fetch.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_may_note(notes regclass, key text) RETURNS boolean LANGUAGE sql AS $$
+SELECT pg_try_advisory_xact_lock(notes::oid::integer, hashtext(key COLLATE "C"))
 $$;
 
 -- The {host, pid} of this session's worker, if the connection's name tells them.
@@ -2105,6 +2187,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_update_row(ql3_id text, ql3_k
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, "public", pg_temp AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant pg_catalog.text := ql3_queue_jobs.ql3_jobs_enter_owner_path();
   job record;
   ql3_is_running boolean;
 BEGIN
@@ -2233,6 +2316,25 @@ BEGIN
   RETURN QUERY SELECT * FROM ql3_queue_jobs.ql3_jobs_source;
 END $$;
 
+-- Replaces that of leases.sql. The source computes a job's worker, so a condition on that reads every job.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_has_job(text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
+DECLARE
+  worker constant text := $1 || '/' || session_user::text;
+  wanted pg_catalog.int8;
+BEGIN
+  PERFORM ql3_queue_jobs.ql3_jobs_intact(true);
+  FOR wanted IN SELECT * FROM ql3_queue_jobs.ql3_jobs_jobs_of(ARRAY[worker], '{}') LOOP
+    IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_running_job(wanted) WHERE incarnation = worker) THEN
+      RETURN true;
+    END IF;
+  END LOOP;
+  RETURN false;
+END $$;
+
+-- What the library does besides --fail when a job fails. A preset that declares the options may replace it.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_log_failure(job_id text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
+
 CREATE TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_attempts (
   id         pg_catalog.int8 PRIMARY KEY,
   keys       text[],                -- the key's values, unless the ID is the key itself
@@ -2290,25 +2392,31 @@ END $$;
 -- For prune. Matching by ctid spares a record that was renewed meanwhile, and EXECUTE plans for today's
 -- table sizes. There is a subquery for each record, because a join could read the whole job table. The
 -- record of a job that has overrun --max-runtime shows whether it has run normally since.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_delete_finished() RETURNS void
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_delete_finished();
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_delete_finished(most integer, OUT deleted bigint)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   EXECUTE $prune$
     WITH old_takes AS (
       DELETE FROM ql3_queue_jobs.ql3_jobs_takes WHERE day < (SELECT max(day) FROM ql3_queue_jobs.ql3_jobs_takes) - 30
+    ), finished AS (
+      SELECT a.ctid FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+       WHERE coalesce((SELECT NOT (ql3_queue_jobs.ql3_jobs_is_running(j.*) IS TRUE
+                                   OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
+                                   OR a.id::text IN (SELECT job_id FROM ql3_queue_jobs.ql3_jobs_stops WHERE automatic))
+                         FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_job(j.*, a.id, a.keys) LIMIT 1), true)
+       LIMIT $1
     ), pruned AS (
+      -- No record is locked before the search has ended.
       DELETE FROM ql3_queue_jobs.ql3_jobs_attempts
-       WHERE ctid = ANY (ARRAY(
-               SELECT a.ctid FROM ql3_queue_jobs.ql3_jobs_attempts AS a
-                WHERE coalesce((SELECT NOT (ql3_queue_jobs.ql3_jobs_is_running(j.*) IS TRUE
-                                            OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
-                                            OR a.id::text IN (SELECT job_id FROM ql3_queue_jobs.ql3_jobs_stops WHERE automatic))
-                                  FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_job(j.*, a.id, a.keys) LIMIT 1), true)
-                  FOR UPDATE SKIP LOCKED))
-      RETURNING taker <> '' OR ended_attempt IS NOT NULL AS has_ended)
-    INSERT INTO ql3_queue_jobs.ql3_jobs_endings
-    SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings) LIMIT 1
-  $prune$;
+       WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_queue_jobs.ql3_jobs_attempts
+                                WHERE ctid = ANY (ARRAY(TABLE finished)) FOR UPDATE SKIP LOCKED))
+      RETURNING taker <> '' OR ended_attempt IS NOT NULL AS has_ended
+    ), noted AS (
+      INSERT INTO ql3_queue_jobs.ql3_jobs_endings
+      SELECT false FROM pruned WHERE has_ended AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_endings) LIMIT 1)
+    SELECT count(*) FROM pruned
+  $prune$ INTO deleted USING most;
 END $$;
 
 -- What the triggers of --table take from its options and its key.
@@ -2518,21 +2626,22 @@ RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_tim
 DECLARE
   today constant date := statement_timestamp() AT TIME ZONE 'UTC';
   note constant text := concat_ws(' ', attach, today, writer <> '');
+  changed text[];
 BEGIN
   IF current_setting('ql3_preset.worker_0_takes', true) = note THEN
     RETURN;
   END IF;
   PERFORM set_config('ql3_preset.worker_0_takes', 'unreported', false);
   BEGIN
-    INSERT INTO ql3_queue_jobs.ql3_jobs_takes
-    VALUES (today, writer <> '', ARRAY(
-              SELECT name FROM unnest(ql3_queue_jobs.ql3_jobs_changed_columns(old_row, new_row)) AS name
-               WHERE name <> ALL (ql3_queue_jobs.ql3_jobs_running_columns())),
-            ql3_queue_jobs.ql3_jobs_counted_columns(old_row, new_row))
-        ON CONFLICT DO NOTHING;
-    PERFORM set_config('ql3_preset.worker_0_takes', note, false);
+    changed := ARRAY(SELECT name FROM unnest(ql3_queue_jobs.ql3_jobs_changed_columns(old_row, new_row)) AS name
+                      WHERE name <> ALL (ql3_queue_jobs.ql3_jobs_running_columns()));
+    IF ql3_queue_jobs.ql3_jobs_may_note('ql3_queue_jobs.ql3_jobs_takes', concat(writer <> '', changed)) THEN
+      INSERT INTO ql3_queue_jobs.ql3_jobs_takes VALUES (today, writer <> '', changed, ql3_queue_jobs.ql3_jobs_counted_columns(old_row, new_row))
+          ON CONFLICT DO NOTHING;
+      PERFORM set_config('ql3_preset.worker_0_takes', note, false);
+    END IF;
   EXCEPTION WHEN OTHERS OR assert_failure THEN
-    NULL;  -- Another session is adding the same row.
+    NULL;  -- A later take reports it.
   END;
 END $$;
 
@@ -2620,10 +2729,13 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '10ms' SET enable_seqscan = off SET jit = off AS $$
 BEGIN
   IF jobs = '"public"."jobs"'::regclass THEN
-    DELETE FROM ql3_queue_jobs.ql3_jobs_attempts AS a
-     WHERE id = ANY (ARRAY(SELECT job_id::pg_catalog.int8 FROM ql3_queue_jobs.ql3_jobs_deaths
-                            WHERE died_at > now() - interval '1 day' ORDER BY died_at DESC LIMIT 20))
-       AND holders IS NULL AND (SELECT true FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_job(j.*, a.id, a.keys)) IS NULL;
+    DELETE FROM ql3_queue_jobs.ql3_jobs_attempts
+     WHERE id = ANY (ARRAY(
+             SELECT id FROM ql3_queue_jobs.ql3_jobs_attempts AS a
+              WHERE id = ANY (ARRAY(SELECT job_id::pg_catalog.int8 FROM ql3_queue_jobs.ql3_jobs_deaths
+                                     WHERE died_at > now() - interval '1 day' ORDER BY died_at DESC LIMIT 20))
+                AND holders IS NULL AND (SELECT true FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_job(j.*, a.id, a.keys)) IS NULL
+                FOR UPDATE SKIP LOCKED));
   END IF;
 END $$;
 
@@ -2637,6 +2749,7 @@ BEGIN
   INSERT INTO ql3_queue_jobs.ql3_jobs_takers (id, noted_at, client_name, last_take)
   SELECT 'inserter ' || tag, statement_timestamp(), tag, 0
    WHERE tag IS NOT NULL AND pg_relation_size('ql3_queue_jobs.ql3_jobs_takers') < 8 * 1024 * 1024
+     AND ql3_queue_jobs.ql3_jobs_may_note('ql3_queue_jobs.ql3_jobs_takers', 'inserter ' || tag)
       ON CONFLICT DO NOTHING;
   IF FOUND AND current_setting('transaction_isolation') = 'read committed' THEN
     DELETE FROM ql3_queue_jobs.ql3_jobs_takers
@@ -3187,6 +3300,19 @@ SELECT a.id,
     OR a.taken_at + ql3_queue_jobs.ql3_jobs_crash_delay(a.deaths) <= statement_timestamp()
 $$;
 
+-- One pass over the records needs no index that workers would pay for. A job nearly always has one holder.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_jobs_of(workers text[], pools text[]) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+SELECT a.id::text
+  FROM (SELECT * FROM ql3_queue_jobs.ql3_jobs_attempts
+         WHERE CASE WHEN cardinality(holders) = 1 THEN holders[1] IN (SELECT unnest(workers || pools))
+                    ELSE holders && workers END OFFSET 0) AS a
+ WHERE (SELECT ql3_queue_jobs.ql3_jobs_is_running(j.*) FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_job(j.*, a.id, a.keys))
+   AND (cardinality(a.holders) > 1 OR a.holders[1] <> ALL (pools)
+        OR ql3_queue_jobs.ql3_jobs_child_state(a.holders[1], ql3_queue_jobs.ql3_jobs_job_pid(a.id::text, a.keys), NULL, a.taken_at,
+                                a.written_at[1]) = 'child_exited')
+$$;
+
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_attempt_holders(job_id text, holder text) RETURNS text[]
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -3225,6 +3351,15 @@ BEGIN
   RETURN NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = job_id::pg_catalog.int8 AND ended_attempt > its_lost_at);
 END $$;
 
+-- After a rename, another role could create a view under the job table's name. Two fetches that
+-- prune at once could each wait for a record that the other has deleted.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_may_prune() RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT pg_get_userbyid(relowner) = current_user FROM pg_class WHERE oid = to_regclass('"public"."jobs"'))
+         AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer, 'ql3_queue_jobs.ql3_jobs_attempts'::regclass::oid::integer);
+END $$;
+
 -- Deletes the records of finished attempts. Fetches and supervisors call this now and then, which
 -- costs less than a write at the end of every job. A larger table is scanned less often. Nested
 -- loops are disabled because they take quadratic time when the statistics show too few running jobs.
@@ -3243,20 +3378,30 @@ BEGIN
   IF pg_trigger_depth() = 0 AND size > 512 * 1024 AND current_setting('ql3_preset.worker_0_pruned', true) = state THEN
     RETURN;
   END IF;
-  -- After a rename, another role could create a view under the job table's name. Two fetches that
-  -- prune at once could each wait for a record that the other has deleted.
-  IF NOT ql3_queue_jobs.ql3_jobs_is_serializable() AND random() * size < budget
-     AND (SELECT pg_get_userbyid(relowner) = current_user
-            FROM pg_class WHERE oid = to_regclass('"public"."jobs"'))
-     AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
-                                   'ql3_queue_jobs.ql3_jobs_attempts'::regclass::oid::integer) THEN
-    PERFORM ql3_queue_jobs.ql3_jobs_delete_finished();
+  IF NOT ql3_queue_jobs.ql3_jobs_is_serializable() AND random() * size < budget AND ql3_queue_jobs.ql3_jobs_may_prune() THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_delete_finished(NULL);
     IF pg_trigger_depth() = 0 THEN
       PERFORM set_config('ql3_preset.worker_0_pruned', state, false);
     END IF;
   END IF;
 EXCEPTION WHEN OTHERS THEN
   NULL;  -- The job must still be recorded. A later fetch prunes.
+END $$;
+
+-- The pruning of a check. A worker that takes one of these jobs again waits for the commit, so a
+-- transaction deletes few records. Returns whether there are more.
+-- is_first: this is the first batch. is_recent: another check has pruned within a minute.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_batch(is_first boolean, is_recent boolean) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_nestloop = off SET jit = off AS $$
+DECLARE
+  most constant integer := 2000;
+  size constant bigint := pg_relation_size('ql3_queue_jobs.ql3_jobs_attempts');
+BEGIN
+  IF is_first AND (is_recent AND size > 512 * 1024 OR random() * size > 2048 * 1024)
+     OR ql3_queue_jobs.ql3_jobs_may_prune() IS NOT TRUE THEN
+    RETURN false;
+  END IF;
+  RETURN ql3_queue_jobs.ql3_jobs_delete_finished(most) = most;
 END $$;
 
 -- Without a supervisor: how soon a wrapper should call the function above, or NULL if there is no need.
@@ -3433,7 +3578,7 @@ BEGIN
           set_config('ql3_preset.worker_0_names', marks || CASE WHEN is_new THEN mark ELSE '' END, false);
   BEGIN
     PERFORM setval(pg_get_serial_sequence('ql3_queue_jobs.ql3_jobs_takers', 'last_take'), moment);
-    IF NOT is_new THEN
+    IF NOT is_new OR its_name LIKE 'ql3:%' AND NOT ql3_queue_jobs.ql3_jobs_may_note('ql3_queue_jobs.ql3_jobs_takers', left(its_name, 20)) THEN
       RETURN;
     END IF;
     -- At a higher isolation level, reading the table could make the fetch fail to serialize. Only
@@ -3548,8 +3693,13 @@ DECLARE
   is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
   unused constant text := set_config('ql3_transition.is_running', 'on', true);
+  presumed text[];  -- the holders that presumption_holds has locked
 BEGIN
-  IF ql3_queue_jobs.ql3_jobs_has_fence() AND (is_presumed OR NOT coalesce(evidence ? 'ended', false)) THEN
+  IF ql3_queue_jobs.ql3_jobs_has_fence() AND is_presumed THEN
+    presumed := current_setting('ql3_preset.worker_0_presumed');
+    PERFORM ql3_queue_jobs.ql3_jobs_fence_attempt(array_agg(taker), job_key, evidence)
+       FROM unnest(ql3_queue_jobs.ql3_jobs_attempt_takers(judged_id, presumed[1])) AS taker WHERE taker = ANY (presumed);
+  ELSIF ql3_queue_jobs.ql3_jobs_has_fence() AND NOT coalesce(evidence ? 'ended', false) THEN
     PERFORM ql3_queue_jobs.ql3_jobs_fence_attempt(
       ql3_queue_jobs.ql3_jobs_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
       coalesce(evidence, '{}'));
@@ -3989,7 +4139,7 @@ BEGIN
   IF starts_with(marks, period) IS NOT TRUE THEN
     marks := period;
   END IF;
-  IF strpos(marks, ':' || mark) = 0 AND ql3_queue_jobs.ql3_jobs_takes_fit() THEN
+  IF strpos(marks, ':' || mark) = 0 AND ql3_queue_jobs.ql3_jobs_takes_fit() AND ql3_queue_jobs.ql3_jobs_may_note('ql3_queue_jobs.ql3_jobs_queue_takes', mark) THEN
     INSERT INTO ql3_queue_jobs.ql3_jobs_queue_takes
     VALUES (its_name, coalesce(its_worker, ''), statement_timestamp(), current_setting('TimeZone'))
         ON CONFLICT (worker, name) DO UPDATE SET taken_at = excluded.taken_at;
@@ -4597,6 +4747,8 @@ END $$;
 -- owner. They check privileges, pauses and parked jobs, and write the audit event.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_requeue_stop(call jsonb) RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  overdue jsonb;
 BEGIN
   IF call ? 'time_stalls' THEN
     RETURN ql3_queue_jobs.ql3_jobs_time_stalls();
@@ -4605,12 +4757,13 @@ BEGIN
     WHEN 'overdue' THEN
       -- Supervisors of every release ask this every few seconds, and so end recovery by the wrappers.
       DELETE FROM ql3_queue_jobs.ql3_jobs_recovery;
+      overdue := ql3_queue_jobs.ql3_jobs_stop_overdue();  -- first, because a worker can wait for the pruning
       PERFORM ql3_queue_jobs.ql3_jobs_prune();
       IF random() < 0.01 THEN
         PERFORM ql3_queue_jobs.ql3_jobs_prune_takes();
       END IF;
       -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
-      RETURN ql3_queue_jobs.ql3_jobs_stop_overdue()
+      RETURN overdue
              || CASE WHEN ql3_queue_jobs.ql3_jobs_stall_limit() IS NOT NULL AND call ? 'audits_restarts'
                      THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
     WHEN 'progress' THEN
@@ -4631,15 +4784,18 @@ RETURNS TABLE (keys text[], deaths integer, time_zone text) LANGUAGE sql STABLE 
 SELECT keys, deaths, time_zone FROM ql3_queue_jobs.ql3_jobs_known_jobs() WHERE id = wanted
 $$;
 
--- The quotes keep one job's ID from passing for another's entry.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_version_entry(job_id text, run_id text, lost_at timestamptz, row_version xid)
+-- The quotes keep one job's ID from passing for another's entry. That of a presumed worker's job serves
+-- only a verdict that rests on the presumption, for which the transition checks that it still holds.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_version_entry(text, text, timestamptz, xid);
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_version_entry(
+  job_id text, run_id text, lost_at timestamptz, row_version xid, ended text)
 RETURNS text LANGUAGE sql STABLE AS $$
-SELECT format('(%L %s %s %s)', job_id, run_id, lost_at, row_version)
+SELECT format('(%L %s %s %s %s)', job_id, run_id, lost_at, row_version, (ended = 'presumed') IS TRUE)
 $$;
 
 -- Reading the source costs little more for a batch than for one job. So when "ql3 watch" names its
--- batch, this notes each job whose worker has certainly ended, with the version of its row. That
--- stays true until the row is written, which changes its xmin.
+-- batch, this notes each job whose worker has ended or is presumed dead, with the version of its row.
+-- That stays true until the row is written, which changes its xmin.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_read_ahead() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
@@ -4648,30 +4804,33 @@ DECLARE
 BEGIN
   IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_attempts OFFSET 200) THEN
     SELECT string_agg(ql3_queue_jobs.ql3_jobs_version_entry(s.id::text, s.run_id::text, s.lost_at,
-                                             (SELECT row_xmin FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = s.id)), '')
+                                             (SELECT row_xmin FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = s.id),
+                                             s.incarnation_state), '')
       INTO entries
       FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned()) AS s
-     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired');
+     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired', 'presumed');
   ELSE
     SELECT string_agg(ql3_queue_jobs.ql3_jobs_version_entry(s.id::text, s.run_id::text, s.lost_at,
-                                             (SELECT row_xmin FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = s.id)), '')
+                                             (SELECT row_xmin FROM ql3_queue_jobs.ql3_jobs_attempts WHERE id = s.id),
+                                             s.incarnation_state), '')
       INTO entries
       FROM ql3_queue_jobs.ql3_jobs_few_jobs(NULL::ql3_queue_jobs.ql3_jobs_source) AS s
-     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired');
+     WHERE s.id = ANY (ids) AND s.incarnation_state IN ('exited', 'expired', 'presumed');
   END IF;
   PERFORM set_config('ql3_transition.batch', '', true), set_config('ql3_preset.worker_0_dead', entries, true);
 END $$;
 
 -- The caller holds the row's lock, which has waited for an uncommitted takeover.
+DROP FUNCTION IF EXISTS ql3_queue_jobs.ql3_jobs_is_known_dead(text, text, timestamptz, xid);
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_is_known_dead(
-  job_id text, judged_run text, judged_lost_at timestamptz, row_version xid)
+  job_id text, judged_run text, judged_lost_at timestamptz, row_version xid, ended text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('ql3_transition.batch', true) <> '' THEN
     PERFORM ql3_queue_jobs.ql3_jobs_read_ahead();
   END IF;
   RETURN strpos(current_setting('ql3_preset.worker_0_dead', true) COLLATE "C",
-                ql3_queue_jobs.ql3_jobs_version_entry(job_id, judged_run, judged_lost_at, row_version)) > 0;
+                ql3_queue_jobs.ql3_jobs_version_entry(job_id, judged_run, judged_lost_at, row_version, ended)) > 0;
 END $$;
 
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_before_requeue(job_id text, its_deaths integer) RETURNS void
@@ -4715,7 +4874,8 @@ BEGIN
   IF current_setting('ql3_preset.worker_0_intact', true) IS DISTINCT FROM 'on' THEN
     PERFORM ql3_queue_jobs.ql3_jobs_intact(false), set_config('ql3_preset.worker_0_intact', 'on', true);
   END IF;
-  IF ql3_queue_jobs.ql3_jobs_is_known_dead(wanted::text, judged_run, judged_lost_at, row_version) IS NOT TRUE THEN
+  IF ql3_queue_jobs.ql3_jobs_is_known_dead(wanted::text, judged_run, judged_lost_at, row_version,
+                            evidence ->> 'ended') IS NOT TRUE THEN
     SELECT incarnation, incarnation_state INTO worker, worker_state
       FROM ql3_queue_jobs.ql3_jobs_running_job(wanted)
      WHERE run_id::bigint = judged_run::bigint AND lost_at = judged_lost_at;
@@ -4788,6 +4948,9 @@ BEGIN
   IF may_have_limits THEN
     PERFORM ql3_queue_jobs.ql3_jobs_require_attempt(judged_id, known.keys, true);
   END IF;
+  IF must_fail THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_log_failure(judged_id);
+  END IF;
   unused := ql3_queue_jobs.ql3_jobs_after_requeue(judged_id, must_fail);
   RETURN CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
 END $$;
@@ -4812,7 +4975,7 @@ BEGIN
     RETURN false;
   END IF;
   IF is_presumed THEN
-    IF NOT ql3_queue_jobs.ql3_jobs_presumption_holds(judged_id, judged_run, judged_lost_at) THEN
+    IF NOT ql3_queue_jobs.ql3_jobs_presumption_holds(judged_id, judged_run, judged_lost_at, evidence ->> 'incarnation') THEN
       RETURN false;
     END IF;
   END IF;
@@ -4976,6 +5139,42 @@ BEGIN
     USING MESSAGE = format('kind %s is not registered; repair it with: ql3 setup', job_kind);
 END $$;
 
+-- The loss of ql3's schema takes the row above with it. Its repair chooses the wrappers, unless a watcher
+-- reports. One that cannot read the queue reports that it has stopped, but keeps its session. A watcher
+-- that is overlooked here takes the queue over again.
+DO $$
+DECLARE
+  job_kind constant text := ql3_queue_jobs.ql3_jobs_settings() ->> 'kind';
+  old_tables constant oid[] := current_setting('ql3_preset.old_tables');
+  is_watched boolean;
+BEGIN
+  UPDATE ql3_queue_jobs.ql3_jobs_recovery SET due_at = least(due_at, now());  -- for new options
+  IF 0 IN (1, 2) OR ql3_queue_jobs.ql3_jobs_is_attached(job_kind)
+     OR (CASE WHEN 0 BETWEEN 3 AND 6 THEN 'ql3_queue_jobs.ql3_jobs_incarnations'::regclass
+              ELSE 'ql3_queue_jobs.ql3_jobs_recovery'::regclass END) = ANY (old_tables) THEN
+    RETURN;
+  END IF;
+  EXECUTE format($reports$
+    SELECT EXISTS (SELECT FROM %s.ql3_watch_reports
+                    WHERE kind = $1 AND seen_at > now() - interval '13 s'
+                      AND (NOT stopped OR EXISTS (SELECT FROM pg_stat_activity
+                                                   WHERE datname = current_catalog AND application_name = 'ql3 watch')))
+    $reports$, ql3_queue_jobs.ql3_jobs_registry(job_kind)) INTO is_watched USING job_kind;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_recovery SELECT job_kind WHERE NOT is_watched;
+EXCEPTION WHEN object_not_in_prerequisite_state OR undefined_table THEN
+  NULL;  -- The registration of a new queue chooses who recovers it.
+END $$;
+
+-- How soon a check is needed although no worker has died, or NULL.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_check_pause() RETURNS interval
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  max_runtime constant interval := (ql3_queue_jobs.ql3_jobs_settings() ->> 'max_runtime_ms') || ' milliseconds';
+BEGIN
+  RETURN least(ql3_queue_jobs.ql3_jobs_upkeep_pause(),
+               CASE WHEN max_runtime IS NOT NULL THEN least(greatest(max_runtime / 10, '2 s'), '1 min') END);
+END $$;
+
 -- Whether a check is due, and no wrapper has the turn. The server's time may step back, so a time
 -- that lies too far ahead counts as past.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_is_check_due() RETURNS boolean
@@ -5037,7 +5236,7 @@ BEGIN
   IF NOT FOUND OR NOT ql3_queue_jobs.ql3_jobs_is_check_due() THEN
     RETURN false;
   END IF;
-  IF state.is_open OR ql3_queue_jobs.ql3_jobs_upkeep_pause() IS NOT NULL
+  IF state.is_open OR ql3_queue_jobs.ql3_jobs_check_pause() IS NOT NULL
      OR EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
                  WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at]) THEN
     UPDATE ql3_queue_jobs.ql3_jobs_recovery SET turn_ends_at = clock_timestamp() + interval '5 s';
@@ -5055,19 +5254,24 @@ BEGIN
   UPDATE ql3_queue_jobs.ql3_jobs_recovery SET error = left(cause, 500), is_open = true, due_at = least(due_at, now());
 END $$;
 
--- One check of a queue that the wrappers recover; see recovery.sql.
+-- One batch of a check: its verdicts, and their outcomes; see recovery-check.sql.
 
 -- What a supervisor's probe would pass to the transition; see src/client/evidence/incarnation.
 CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_death_evidence(
   worker text, state text, wait_status integer, silence jsonb, recoverer text)
 RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  its_name constant text :=
-    concat_ws(' on ', worker, (SELECT nullif(host, '') FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = worker));
-  evidence jsonb := jsonb_build_object('incarnation', worker, 'ended', state,
-                                       'observed', state IN ('exited', 'child_exited'));
+  dead record;
+  its_name text;
+  evidence jsonb;
   summary text;
 BEGIN
+  SELECT nullif(host, '') AS host, CASE WHEN state = 'child_exited' THEN child_exited_at ELSE renewed_at END AS since
+    INTO dead FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE id = worker;
+  its_name := concat_ws(' on ', worker, dead.host);
+  evidence := jsonb_strip_nulls(jsonb_build_object(
+    'incarnation', worker, 'ended', state, 'observed', state IN ('exited', 'child_exited'),
+    'host', dead.host, 'missing_since', date_part('epoch', dead.since)));
   CASE state
     WHEN 'exited' THEN
       summary := format('ql3 run observed that worker %s exited', its_name);
@@ -5100,63 +5304,53 @@ BEGIN
     evidence := evidence || '{"shutdown": true}';
     summary := summary || '; it was shut down by SIGTERM or SIGINT';
   END IF;
-  RETURN evidence || jsonb_build_object('summary', format('%s; recovered by %s', summary, recoverer));
+  RETURN evidence || jsonb_build_object('summary', format('%s; checked by %s', summary, recoverer));
 END $$;
 
--- Whether a running job may name a dead worker. The source cannot tell: it hides a job during the delay
--- of a crash loop, which lasts for up to an hour, and it names no worker for a job with a doubt.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_names_the_dead() RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  named constant text[] := ARRAY(SELECT ql3_queue_jobs.ql3_jobs_job_holders());
-BEGIN
-  RETURN EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnation_states
-                  WHERE incarnation = ANY (named) AND incarnation_state NOT IN ('running', 'lapsed'))
-         OR EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_deaths WHERE died_at > now() - interval '1 day' AND NOT failed)
-            AND EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
-                         WHERE id = ANY (named) AND child_exited_at > now() - interval '61 min');
-END $$;
-
--- The verdicts for the next batch, the number of dead workers' jobs, and how many of those could be tried
--- now. Jobs that were tried in vain get a batch of their own, after all others. Only a witness can terminate
--- the transaction of a presumed worker, so a wrapper that has ended leaves such a job to the next one.
-CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_next_verdicts(
-  held text[], own_host text, own_pid integer, is_witness boolean,
-  OUT verdicts jsonb, OUT listed bigint, OUT ready bigint, OUT are_retries boolean)
+-- Those of these jobs whose worker or process is dead. The source's view would also work out for each
+-- job what depends only on its worker. EXECUTE gives the IDs their type, so that an index applies.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_dead_jobs(ids text[])
+RETURNS TABLE (id text, run_id text, lost_at timestamptz, worker text, state text, wait_status integer)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM set_config('ql3_source.wanted_ids', ids::text, true);
+  RETURN QUERY EXECUTE $jobs$
+    SELECT id::text, run_id::text, lost_at, incarnation::text, incarnation_state, incarnation_status
+      FROM ql3_queue_jobs.ql3_jobs_running_jobs(ql3_queue_jobs.ql3_jobs_intact_when_planned())
+     WHERE incarnation_state IN ('exited', 'child_exited', 'expired', 'presumed') AND lost_at IS NOT NULL
+       AND id = ANY $jobs$ || format('(%L)', ids);
+  PERFORM set_config('ql3_source.wanted_ids', '', true);
+END $$;
+
+-- The verdicts for these jobs, or NULL. Only a witness can terminate the transaction of a presumed worker,
+-- so a wrapper that has ended leaves such a job to the next one. That can take seconds, so it comes last.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_verdicts_for(ids text[], own_host text, own_pid integer, is_witness boolean)
+RETURNS jsonb LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   signature constant text := format('ql3 run on %s, PID %s', own_host, own_pid);
   supervisor constant text :=
     format('ql3-run:%s:%s', regexp_replace(left(own_host, 100), '[^A-Za-z0-9._-]', '_', 'g'), own_pid);
+  verdicts jsonb;
 BEGIN
   WITH dead AS MATERIALIZED (
-    SELECT id::text COLLATE "C" AS id, run_id::text AS run_id, lost_at, incarnation::text COLLATE "C" AS worker,
-           incarnation_state AS state, incarnation_status AS wait_status, incarnation_silence AS silence
-      FROM ql3_queue_jobs.ql3_jobs_source
-     WHERE incarnation_state IN ('exited', 'child_exited', 'expired', 'presumed') AND lost_at IS NOT NULL
+    SELECT *, (SELECT tried_at FROM ql3_queue_jobs.ql3_jobs_recovery_tries WHERE job_id = id) FROM ql3_queue_jobs.ql3_jobs_dead_jobs(ids)
   ), forgotten AS (
-    DELETE FROM ql3_queue_jobs.ql3_jobs_recovery_tries WHERE job_id NOT IN (SELECT id FROM dead)
-  ), candidates AS MATERIALIZED (
-    SELECT dead.*, t.tried_at
-      FROM dead LEFT JOIN ql3_queue_jobs.ql3_jobs_recovery_tries AS t ON t.job_id = dead.id
-     WHERE dead.id NOT IN (SELECT unnest(held))
-       AND (is_witness OR (silence -> 'sessions' <> '[]') IS NOT TRUE)
-       AND (now() BETWEEN t.tried_at AND t.tried_at + least(2 ^ least(t.tries, 5), 30) * interval '1 s') IS NOT TRUE
-  ), batch AS MATERIALIZED (
-    SELECT * FROM candidates
-     WHERE tried_at IS NULL OR (SELECT bool_and(tried_at IS NOT NULL) FROM candidates)
-     ORDER BY tried_at, state = 'presumed', lost_at LIMIT 1000
+    DELETE FROM ql3_queue_jobs.ql3_jobs_recovery_tries WHERE job_id = ANY (ids) AND job_id NOT IN (SELECT id FROM dead)
+  ), workers AS MATERIALIZED (
+    SELECT worker, state, wait_status, jsonb_agg(to_jsonb(dead) ORDER BY tried_at, lost_at) AS jobs,
+           min(tried_at) AS first_tried_at,
+           CASE WHEN state = 'presumed' THEN ql3_queue_jobs.ql3_jobs_silence(worker, state, false) ELSE '{}' END
+           || jsonb_build_object('shutdown', worker IN (SELECT ql3_queue_jobs.ql3_jobs_shut_down())) AS silence
+      FROM dead GROUP BY 1, 2, 3
   ), deaths AS MATERIALIZED (
     SELECT *, ql3_queue_jobs.ql3_jobs_death_evidence(worker, state, wait_status, silence, signature) AS evidence
-      FROM (SELECT worker, state, wait_status, silence, jsonb_agg(to_jsonb(batch) ORDER BY tried_at, lost_at) AS jobs,
-                   min(tried_at) AS first_tried_at
-              FROM batch GROUP BY 1, 2, 3, 4) AS each_death)
+      FROM workers WHERE is_witness OR (silence -> 'sessions' <> '[]') IS NOT TRUE)
   SELECT jsonb_agg(jsonb_build_object('id', job -> 'id', 'run_id', job -> 'run_id', 'lost_at', job -> 'lost_at',
                                       'verdict', 'not_running', 'evidence', evidence, 'supervisor', supervisor)
-                   ORDER BY first_tried_at, state = 'presumed', worker, nth),
-         (SELECT count(*) FROM dead), (SELECT count(*) FROM candidates), bool_or(first_tried_at IS NOT NULL)
-    INTO verdicts, listed, ready, are_retries
+                   ORDER BY first_tried_at, state = 'presumed', worker, nth)
+    INTO verdicts
     FROM deaths, jsonb_array_elements(jobs) WITH ORDINALITY AS each_job (job, nth);
+  RETURN verdicts;
 END $$;
 
 -- Applies one batch, and notes the jobs that are left. `report` is for the wrapper's log: the number of
@@ -5194,7 +5388,217 @@ BEGIN
     FROM outcomes;
 END $$;
 
--- Does a supervisor's upkeep, and recovers one batch of jobs. The caller names no job and no verdict.
+-- One check of a queue that the wrappers recover; see recovery.sql.
+--
+-- A check searches for the jobs of dead workers, recovers them in batches, enforces --max-runtime, and
+-- prunes. A call ends after each step that takes locks. So no worker waits for more than one step, and a
+-- slow step undoes no other. Any wrapper can continue a check.
+
+-- How far the check has come. No verdict depends on this row, and a check starts again without it.
+CREATE UNLOGGED TABLE IF NOT EXISTS ql3_queue_jobs.ql3_jobs_check_progress (
+  stage       text,         -- search, limit, prune or prune_more; NULL between two checks
+  fresh       text[],       -- the IDs of the jobs to evaluate
+  retries     text[],       -- likewise, of those in recovery_tries, which come after all others
+  passed      bigint,       -- how many jobs the search has found that are still running
+  batch_size  integer,
+  noted_at    timestamptz,
+  pruned_at   timestamptz,
+  limit_error text          -- why --max-runtime could not be enforced
+);
+DELETE FROM ql3_queue_jobs.ql3_jobs_check_progress;
+
+-- Some of the running jobs that name a dead worker or a dead child, of these workers or of all. The source
+-- cannot tell: it hides a job during the delay of a crash loop, and names no worker for one with a doubt.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_suspect_jobs(
+  news jsonb, passed bigint, OUT ids text[], OUT are_all boolean)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_custom_plan AS $$
+DECLARE
+  most constant integer := 20000;
+  dead text[];
+  pools text[];
+BEGIN
+  SELECT coalesce(array_agg(incarnation) FILTER (WHERE is_dead), '{}'),
+         coalesce(array_agg(incarnation) FILTER (WHERE NOT is_dead), '{}')
+    INTO dead, pools
+    FROM ql3_queue_jobs.ql3_jobs_incarnation_states, LATERAL (SELECT incarnation_state NOT IN ('running', 'lapsed')) AS s (is_dead)
+   WHERE (news IS NULL OR news ? incarnation)
+     AND (is_dead OR incarnation IN (SELECT incarnation FROM ql3_queue_jobs.ql3_jobs_child_exits WHERE NOT is_session));
+  ids := '{}';
+  IF dead || pools <> '{}' THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_intact(true);  -- another role's view may have taken the table's name
+    ids := ARRAY(SELECT id FROM ql3_queue_jobs.ql3_jobs_jobs_of(dead, pools) AS id OFFSET passed LIMIT most);
+  END IF;
+  are_all := cardinality(ids) < most;
+END $$;
+
+-- Adds these jobs to the lists, unless they are parked or wait for their next try.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_list_jobs(INOUT progress ql3_queue_jobs.ql3_jobs_check_progress, ids text[], held text[])
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_nestloop = off AS $$
+BEGIN
+  SELECT array_agg(id) FILTER (WHERE t.job_id IS NULL) || progress.fresh,
+         progress.retries || array_agg(id ORDER BY t.tried_at) FILTER (WHERE t.job_id IS NOT NULL)
+    INTO progress.fresh, progress.retries
+    FROM unnest(ids) AS id LEFT JOIN ql3_queue_jobs.ql3_jobs_recovery_tries AS t ON t.job_id = id
+   WHERE id NOT IN (SELECT unnest(held || progress.fresh || progress.retries))
+     AND (now() BETWEEN t.tried_at AND t.tried_at + least(2 ^ least(t.tries, 5), 30) * interval '1 s') IS NOT TRUE;
+END $$;
+
+-- Evaluates and recovers the next batch of the lists. `reply` is NULL if none of its jobs could be tried.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_recover_batch(
+  INOUT progress ql3_queue_jobs.ql3_jobs_check_progress, registry regnamespace, job_kind text, me record, OUT reply jsonb)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  are_retries constant boolean := progress.fresh = '{}';
+  list constant text[] := CASE WHEN are_retries THEN progress.retries ELSE progress.fresh END;
+  size constant integer := least(progress.batch_size, cardinality(list));
+  rest text[] := list[size + 1:];
+  verdicts jsonb;
+  outcome record;
+BEGIN
+  BEGIN
+    verdicts := ql3_queue_jobs.ql3_jobs_verdicts_for(list[:size], me.host, me.pid, me.is_live);
+    IF verdicts IS NOT NULL THEN
+      outcome := ql3_queue_jobs.ql3_jobs_apply_verdicts(registry, job_kind, verdicts);
+    END IF;
+  EXCEPTION WHEN query_canceled THEN
+    IF size = 1 THEN
+      RAISE;
+    END IF;
+    progress.batch_size := greatest(size / 8, 1);
+    reply := '{}';
+    RETURN;
+  END;
+
+  IF verdicts IS NOT NULL THEN
+    reply := jsonb_build_object('kind', job_kind, 'recovered', outcome.applied, 'jobs', outcome.report);
+    progress.passed := greatest(progress.passed - outcome.applied, 0);
+    IF outcome.reached = jsonb_array_length(verdicts) THEN
+      progress.batch_size := least(2 * progress.batch_size, 1000);
+    ELSIF are_retries AND outcome.applied = 0 THEN
+      rest := '{}';  -- Jobs that fail slowly must not keep the wrapper from its other queues.
+    ELSE
+      progress.batch_size := greatest(outcome.reached, size / 4);
+      rest := ARRAY(SELECT verdict ->> 'id' FROM jsonb_array_elements(verdicts) AS verdict OFFSET outcome.reached) || rest;
+    END IF;
+  END IF;
+  IF are_retries THEN
+    progress.retries := rest;
+  ELSE
+    progress.fresh := rest;
+  END IF;
+END $$;
+
+-- Stops the worker of one job that has overrun --max-runtime, as a supervisor does. Returns the error, if any.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_enforce_limit(registry regnamespace, job_kind text) RETURNS text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  job jsonb;
+  reply jsonb;
+BEGIN
+  -- A new hold waits for this lock, so no stop is requested after the hold has committed.
+  EXECUTE format('LOCK TABLE %s.ql3_watch_holds IN ROW SHARE MODE', registry);
+  EXECUTE format($first$
+    SELECT job FROM jsonb_array_elements($2) WITH ORDINALITY AS overdue (job, nth)
+     WHERE NOT EXISTS (SELECT FROM %s.ql3_watch_holds WHERE kind = $1 AND id IN ('', job ->> 'id'))
+     ORDER BY nth LIMIT 1$first$, registry)
+     INTO job USING job_kind, ql3_queue_jobs.ql3_jobs_stop_overdue();
+  IF job IS NOT NULL THEN
+    reply := ql3_queue_jobs.ql3_jobs_requeue_stop(job || '{"action": "automatic"}');
+  END IF;
+  IF reply ->> 'result' = 'requested' THEN
+    EXECUTE format('SELECT %s.ql3_watch_log($1, $2, $3)', registry)
+      USING job_kind, '{}'::jsonb[], jsonb_build_array(jsonb_build_object(
+        'at', clock_timestamp(), 'actor', session_user, 'role_set', session_user, 'action', 'stop_worker',
+        'kind', job_kind, 'id', job -> 'id', 'reason', 'the job has overrun --max-runtime',
+        'before', jsonb_build_object('run_id', job -> 'run_id'),
+        'after', reply - '{result,other_jobs,others_fail}'::text[], 'origin', reply -> 'request'));
+  END IF;
+  RETURN NULL;
+EXCEPTION WHEN lock_not_available THEN
+  RETURN NULL;  -- The next check tries again.
+WHEN OTHERS OR query_canceled THEN
+  RETURN left(SQLERRM, 500);
+END $$;
+
+-- The last stage. A pruning that fails or times out is left to a later check.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_prune_for_check(INOUT progress ql3_queue_jobs.ql3_jobs_check_progress)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  is_first constant boolean := progress.stage = 'prune';
+  is_recent constant boolean := (progress.pruned_at BETWEEN now() - interval '1 min' AND now()) IS TRUE;
+BEGIN
+  progress.stage := NULL;
+  progress.pruned_at := CASE WHEN is_recent THEN progress.pruned_at ELSE now() END;
+  IF ql3_queue_jobs.ql3_jobs_prune_batch(is_first, is_recent) THEN
+    progress.stage := 'prune_more';
+  ELSIF NOT is_recent OR NOT is_first THEN
+    PERFORM ql3_queue_jobs.ql3_jobs_prune_takes();
+  END IF;
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+  NULL;
+END $$;
+
+-- Makes the next steps of the check. `is_open`: a running job may name a dead worker.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_advance_check(
+  job_kind text, me record, news jsonb, INOUT is_open boolean, OUT reply jsonb)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  registry constant regnamespace := ql3_queue_jobs.ql3_jobs_registry(job_kind);
+  progress ql3_queue_jobs.ql3_jobs_check_progress;
+  held text[];
+  suspects record;
+  batch record;
+BEGIN
+  EXECUTE format('SELECT ARRAY(SELECT id FROM %s.ql3_watch_holds WHERE kind = $1)', registry)
+     INTO held USING job_kind;
+  SELECT * INTO progress FROM ql3_queue_jobs.ql3_jobs_check_progress;
+  IF progress.stage IS NULL OR abs(date_part('epoch', now() - progress.noted_at)) > 10 THEN
+    progress := ROW('search', '{}', '{}', 0, 1000, NULL, progress.pruned_at, progress.limit_error);
+  END IF;
+  IF '' = ANY (held) THEN  -- a pause
+    progress := ROW('prune', '{}', '{}', 0, 1000, NULL, progress.pruned_at, NULL);
+    is_open := true;
+  ELSIF news IS NOT NULL AND (is_open OR progress.stage <> 'search') THEN
+    -- A new death goes before the jobs that earlier ones have left.
+    suspects := ql3_queue_jobs.ql3_jobs_suspect_jobs(news, 0);
+    progress := ql3_queue_jobs.ql3_jobs_list_jobs(progress, suspects.ids, held);
+    is_open := is_open OR suspects.ids <> '{}';
+  END IF;
+
+  WHILE reply IS NULL LOOP
+    IF progress.fresh <> '{}' OR progress.retries <> '{}' AND progress.stage <> 'search' THEN
+      batch := ql3_queue_jobs.ql3_jobs_recover_batch(progress, registry, job_kind, me);
+      progress := batch.progress;
+      reply := batch.reply;
+    ELSIF progress.stage = 'search' THEN
+      suspects := ql3_queue_jobs.ql3_jobs_suspect_jobs(NULL, progress.passed);
+      DELETE FROM ql3_queue_jobs.ql3_jobs_recovery_tries
+       WHERE progress.passed = 0 AND suspects.are_all AND job_id NOT IN (SELECT unnest(suspects.ids));
+      progress := ql3_queue_jobs.ql3_jobs_list_jobs(progress, suspects.ids, held);
+      progress.passed := progress.passed + cardinality(suspects.ids);
+      progress.stage := CASE WHEN NOT suspects.are_all THEN 'search'
+                             WHEN ql3_queue_jobs.ql3_jobs_settings() ? 'max_runtime_ms' THEN 'limit' ELSE 'prune' END;
+      is_open := progress.passed > 0;
+      -- The wrapper of a crashed worker may have time for only one call.
+      CONTINUE WHEN NOT me.is_live AND progress.fresh <> '{}';
+    ELSIF progress.stage = 'limit' THEN
+      progress.limit_error := ql3_queue_jobs.ql3_jobs_enforce_limit(registry, job_kind);
+      progress.stage := 'prune';
+      reply := '{}';
+    ELSE
+      progress := ql3_queue_jobs.ql3_jobs_prune_for_check(progress);
+      reply := '{}';
+    END IF;
+    EXIT WHEN clock_timestamp() > statement_timestamp() + interval '1 s';
+  END LOOP;
+
+  progress.noted_at := clock_timestamp();
+  DELETE FROM ql3_queue_jobs.ql3_jobs_check_progress;
+  INSERT INTO ql3_queue_jobs.ql3_jobs_check_progress SELECT (progress).*;
+  reply := coalesce(reply, '{}') || jsonb_build_object('next', CASE WHEN progress.stage IS NULL THEN 'done' ELSE 'more' END);
+END $$;
+
+-- One call of a check. The caller names no job and no verdict.
 -- In the result, `next` is "done", "more" if the caller should call again, or "busy" during another check.
 -- The settings are those of a watcher's calls. With row_security off, a policy that could hide jobs
 -- raises an error instead.
@@ -5205,16 +5609,12 @@ SET TimeZone = 'UTC' SET DateStyle = 'ISO, YMD' SET IntervalStyle = postgres AS 
 DECLARE
   me record;
   state record;
-  registry regnamespace;
-  held text[];
   news jsonb;
-  batch record;
-  outcome record;
-  reply jsonb := '{"next": "done"}';
-  stays_open boolean := true;
+  step record;
+  pause interval;
 BEGIN
   IF NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_recovery) THEN
-    RETURN reply;
+    RETURN '{"next": "done"}';
   ELSIF current_setting('transaction_isolation') <> 'read committed' THEN
     RAISE invalid_transaction_state USING MESSAGE = 'recovery needs the isolation level READ COMMITTED';
   END IF;
@@ -5229,50 +5629,83 @@ BEGIN
   END;
   IF state.kind IS NULL OR ql3_queue_jobs.ql3_jobs_is_attached(state.kind) THEN
     DELETE FROM ql3_queue_jobs.ql3_jobs_recovery WHERE kind = state.kind;
-    RETURN reply;
+    RETURN '{"next": "done"}';
   END IF;
 
   -- 2. The news are read before the jobs, so a death during this check stays due.
   SELECT jsonb_object_agg(id, ARRAY[released_at, presumed_at, child_exited_at]::text) INTO news
     FROM ql3_queue_jobs.ql3_jobs_incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at];
-  registry := ql3_queue_jobs.ql3_jobs_registry(state.kind);
-  EXECUTE format('SELECT ARRAY(SELECT id FROM %s.ql3_watch_holds WHERE kind = $1)', registry)
-     INTO held USING state.kind;
+  step := ql3_queue_jobs.ql3_jobs_advance_check(state.kind, me, news, state.is_open);
 
-  -- 3. An empty ID among the holds is a pause.
-  PERFORM ql3_queue_jobs.ql3_jobs_prune(), ql3_queue_jobs.ql3_jobs_prune_takes();
-  IF '' <> ALL (held) THEN
-    stays_open := ql3_queue_jobs.ql3_jobs_names_the_dead();
-    IF stays_open OR EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_child_exits WHERE NOT is_session) THEN
-      batch := ql3_queue_jobs.ql3_jobs_next_verdicts(held, me.host, me.pid, me.is_live);
-      stays_open := stays_open OR batch.listed > 0;
-      IF batch.ready > 0 THEN
-        outcome := ql3_queue_jobs.ql3_jobs_apply_verdicts(registry, state.kind, batch.verdicts);
-        reply := jsonb_build_object(
-          'next', CASE WHEN batch.ready > outcome.reached AND (outcome.applied > 0 OR NOT batch.are_retries)
-                       THEN 'more' ELSE 'done' END,
-          'kind', state.kind, 'recovered', outcome.applied, 'jobs', outcome.report);
-      END IF;
-    ELSE
-      DELETE FROM ql3_queue_jobs.ql3_jobs_recovery_tries;
-    END IF;
-  END IF;
-
-  -- 4. While a death is open, the checks slow down from one in 2 s to one in 10 s. A renewal needs the
+  -- 3. While a death is open, the checks slow down from one in 2 s to one in 10 s. A renewal needs the
   -- row of its wrapper, so these locks come last.
   state.died_at := CASE WHEN news IS NULL THEN state.died_at ELSE clock_timestamp() END;
+  pause := ql3_queue_jobs.ql3_jobs_check_pause();
   UPDATE ql3_queue_jobs.ql3_jobs_recovery
-     SET is_open = stays_open, died_at = state.died_at, error = NULL,
+     SET is_open = step.is_open, died_at = state.died_at, error = NULL,
          turn_ends_at = CASE WHEN NOT me.is_live THEN turn_ends_at
-                             WHEN reply ->> 'next' = 'more' THEN clock_timestamp() + interval '5 s' END,
+                             WHEN step.reply ->> 'next' = 'more' THEN clock_timestamp() + interval '5 s' END,
          due_at = clock_timestamp() + CASE
-                    WHEN reply ->> 'next' = 'more' THEN '0'
-                    WHEN stays_open THEN least(greatest((now() - state.died_at) / 10, '2 s'), '10 s')
-                    ELSE coalesce(ql3_queue_jobs.ql3_jobs_upkeep_pause(), '1 min') END;
+                    WHEN step.reply ->> 'next' = 'more' THEN '0'
+                    WHEN step.is_open THEN least(greatest((now() - state.died_at) / 10, '2 s'), '10 s', pause)
+                    ELSE coalesce(pause, '1 min') END;
   UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET checked = (news ->> id)::timestamptz[]
    WHERE id = ANY (ARRAY(SELECT id FROM ql3_queue_jobs.ql3_jobs_incarnations
                           WHERE id = ANY (ARRAY(SELECT jsonb_object_keys(news))) FOR NO KEY UPDATE SKIP LOCKED));
-  RETURN reply;
+  RETURN step.reply;
+END $$;
+
+-- The usual renewal of a wrapper without a lease, in which nothing has changed and nothing is due.
+
+-- Returns true if it has renewed, and the wrapper has no duty. Otherwise the wrapper makes the calls that
+-- this stands for: incarnation_attend, whose arguments these are, incarnation_due and incarnation_stop.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_quiet(tag text, patience interval, direct boolean, saw_tag boolean)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+DECLARE
+  moment constant timestamptz := clock_timestamp();
+  own_id constant text := tag || '/' || session_user::text;
+  own_session constant integer := CASE WHEN patience IS NOT NULL THEN pg_backend_pid() END;
+  -- A missing standby must not hold it up.
+  unused constant text := set_config('synchronous_commit', 'local', true);
+  me record;
+BEGIN
+  -- A gap, a new server and a witness's note all need incarnation_attend to see the last renewal.
+  UPDATE ql3_queue_jobs.ql3_jobs_incarnations SET renewed_at = moment
+   WHERE id = own_id AND role = session_user AND coalesce(ended_at, presumed_on, heard_at, presumed_at) IS NULL
+     AND renewed_at BETWEEN clock_timestamp() - lease / 3 AND moment AND server_started = pg_postmaster_start_time()
+  RETURNING * INTO me;
+  IF NOT FOUND OR me.freezes OR me.forfeited OR NOT me.stoppable
+     OR (me.presume_after, me.tag_seen) IS DISTINCT FROM (patience, saw_tag)
+     OR me.backend IS DISTINCT FROM (CASE WHEN direct THEN own_session END)
+     OR me.last_session IS DISTINCT FROM (CASE WHEN NOT me.pooled THEN own_session END)
+     OR me.recovers IS NOT TRUE AND me.recovers IS DISTINCT FROM ql3_queue_jobs.ql3_jobs_caller_may_recover() THEN
+    RETURN false;
+  END IF;
+
+  RETURN (patience IS NULL OR EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_witness_turns
+                                       WHERE role = me.role AND pooled = me.pooled
+                                         AND abs(date_part('epoch', moment - taken_at)) <= 1))
+     AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stops
+                      WHERE incarnation = own_id AND outcome IS NULL
+                        AND (accepted_at IS NULL AND expires_at <= moment) IS NOT TRUE)
+     AND (ql3_queue_jobs.ql3_jobs_stall_limit() IS NULL OR NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_stalls WHERE own_id = ANY (suspects)))
+     AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                      WHERE role = me.role AND ended_at IS NOT NULL AND released_at IS NULL)
+     AND NOT EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_incarnations
+                      WHERE role = me.role AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5)
+     AND NOT (me.recovers AND ql3_queue_jobs.ql3_jobs_is_check_due());
+EXCEPTION WHEN OTHERS THEN
+  RETURN false;  -- A table of the duties is locked or damaged, which must not fail a renewal.
+END $$;
+
+-- The expression catalog_mark of src/cli/run/registry.cpp, which takes longer to plan than to run.
+CREATE OR REPLACE FUNCTION ql3_queue_jobs.ql3_jobs_incarnation_catalog() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN (SELECT count(*) || ' ' || coalesce(sum(xmin::text::bigint), 0) FROM pg_class
+           WHERE relkind = 'r' AND relname LIKE 'ql3%!_incarnations' ESCAPE '!');
 END $$;
 
 -- A scheduled command may end too soon to be a witness. This returns the milliseconds until the first
@@ -5305,7 +5738,7 @@ BEGIN
      ORDER BY 2
   LOOP
     EXIT WHEN (late.time_left <= interval '15 s') IS NOT TRUE;
-    IF EXISTS (SELECT FROM ql3_queue_jobs.ql3_jobs_source AS job WHERE job.incarnation = late.id) THEN
+    IF ql3_queue_jobs.ql3_jobs_incarnation_has_job(left(late.id, 20)) THEN
       RETURN greatest(ceil(date_part('epoch', late.time_left) * 1000), 0);
     END IF;
   END LOOP;
@@ -5326,12 +5759,12 @@ BEGIN
                oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
           FROM pg_class
          WHERE relkind IN ('r', 'v', 'i', 'I')
-           AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
+           AND (relname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
         UNION ALL
         SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
           FROM pg_proc
-         WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+         WHERE proname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
        ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
   JOIN pg_namespace AS n ON n.oid = o.namespace
  CROSS JOIN LATERAL (
@@ -5345,7 +5778,7 @@ BEGIN
  -- Each object precedes those that it depends on.
  ORDER BY o.name <> ''::name, o.name <> 'ql3_jobs_alias_rows',
           array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)) AS own
-    WHERE type = 'TABLE' AND place = 'ql3_queue_jobs'::name AND name <> ALL ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]);
+    WHERE type = 'TABLE' AND place = 'ql3_queue_jobs'::name AND name <> ALL ('{ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]);
 END $$;
 
 -- On a subscriber, ql3's tables have rows of their own, from the setup or from an earlier time as
@@ -5433,12 +5866,12 @@ BEGIN
                oid, oid::regclass::text, relname, relnamespace, relowner, relacl, false
           FROM pg_class
          WHERE relkind IN ('r', 'v', 'i', 'I')
-           AND (relname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
+           AND (relname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(relname, 'ql3_jobs'::name || '_replaced_'))
         UNION ALL
         SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
           FROM pg_proc
-         WHERE proname = ANY ('{ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_holders, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_names_the_dead, ql3_jobs_neglected, ql3_jobs_next_verdicts, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
+         WHERE proname = ANY ('{ql3_jobs_advance_check, ql3_jobs_advance_clocks, ql3_jobs_advice, ql3_jobs_after_requeue, ql3_jobs_apply_verdicts, ql3_jobs_attached_at, ql3_jobs_attempt_holders, ql3_jobs_attempt_takers, ql3_jobs_attempts, ql3_jobs_awaits_result, ql3_jobs_before_requeue, ql3_jobs_breaks_limit, ql3_jobs_busy_queues, ql3_jobs_busy_workers, ql3_jobs_bypassed, ql3_jobs_cached_worker, ql3_jobs_caller_may_recover, ql3_jobs_can_fail, ql3_jobs_can_requeue, ql3_jobs_change_job, ql3_jobs_changed_columns, ql3_jobs_check_fence, ql3_jobs_check_pause, ql3_jobs_check_progress, ql3_jobs_child_exits, ql3_jobs_child_state, ql3_jobs_closed_window, ql3_jobs_count_death, ql3_jobs_count_record, ql3_jobs_count_shutdown, ql3_jobs_counted_columns, ql3_jobs_counter_limits, ql3_jobs_counts_as_overrun, ql3_jobs_crash_delay, ql3_jobs_dead_jobs, ql3_jobs_death_evidence, ql3_jobs_deaths, ql3_jobs_deciding_holder, ql3_jobs_delete_finished, ql3_jobs_deleting, ql3_jobs_dismiss_takers, ql3_jobs_doubt, ql3_jobs_due_queues, ql3_jobs_endings, ql3_jobs_enforce_limit, ql3_jobs_enter_owner_path, ql3_jobs_enter_time_zone, ql3_jobs_event_key, ql3_jobs_excuses_shutdown, ql3_jobs_fence, ql3_jobs_fence_attempt, ql3_jobs_fence_epoch, ql3_jobs_fence_holders, ql3_jobs_fenced_worker, ql3_jobs_fences, ql3_jobs_few_jobs, ql3_jobs_find_attempt, ql3_jobs_find_row, ql3_jobs_forget_deleted, ql3_jobs_has_fail_when, ql3_jobs_has_fence, ql3_jobs_has_key, ql3_jobs_has_stops, ql3_jobs_has_tag, ql3_jobs_has_type, ql3_jobs_host_and_pid, ql3_jobs_id_of, ql3_jobs_ignored_columns, ql3_jobs_incarnation, ql3_jobs_incarnation_attend, ql3_jobs_incarnation_awaited, ql3_jobs_incarnation_candidates, ql3_jobs_incarnation_catalog, ql3_jobs_incarnation_children, ql3_jobs_incarnation_crowding, ql3_jobs_incarnation_doomed, ql3_jobs_incarnation_due, ql3_jobs_incarnation_ended, ql3_jobs_incarnation_entry, ql3_jobs_incarnation_evict, ql3_jobs_incarnation_evicted, ql3_jobs_incarnation_exit, ql3_jobs_incarnation_failed, ql3_jobs_incarnation_fenced, ql3_jobs_incarnation_guard, ql3_jobs_incarnation_has_job, ql3_jobs_incarnation_idle, ql3_jobs_incarnation_offer, ql3_jobs_incarnation_presume, ql3_jobs_incarnation_prune, ql3_jobs_incarnation_quiet, ql3_jobs_incarnation_recover, ql3_jobs_incarnation_register, ql3_jobs_incarnation_release, ql3_jobs_incarnation_released, ql3_jobs_incarnation_renew, ql3_jobs_incarnation_restarter, ql3_jobs_incarnation_shutdown, ql3_jobs_incarnation_states, ql3_jobs_incarnation_stop, ql3_jobs_incarnation_turn, ql3_jobs_incarnation_witness, ql3_jobs_incarnations, ql3_jobs_inferred_ending, ql3_jobs_inserted, ql3_jobs_inserter_runs, ql3_jobs_intact, ql3_jobs_intact_when_planned, ql3_jobs_is_attached, ql3_jobs_is_check_due, ql3_jobs_is_job, ql3_jobs_is_known_dead, ql3_jobs_is_nested_write, ql3_jobs_is_only_rewritten, ql3_jobs_is_presumed, ql3_jobs_is_rewritten, ql3_jobs_is_running, ql3_jobs_is_serializable, ql3_jobs_is_sole_holder, ql3_jobs_is_vacant, ql3_jobs_job_pid, ql3_jobs_job_state, ql3_jobs_job_status, ql3_jobs_job_takers, ql3_jobs_job_type, ql3_jobs_jobs_of, ql3_jobs_judge_silence, ql3_jobs_judge_suspect, ql3_jobs_key_is_id, ql3_jobs_key_names, ql3_jobs_key_text, ql3_jobs_key_values, ql3_jobs_known_jobs, ql3_jobs_knows_endings, ql3_jobs_late_workers, ql3_jobs_limit_advice, ql3_jobs_limit_doubt, ql3_jobs_list_jobs, ql3_jobs_lock_attempt, ql3_jobs_lock_columns, ql3_jobs_lock_records, ql3_jobs_lock_row, ql3_jobs_lockers, ql3_jobs_log_failure, ql3_jobs_login_time_zone, ql3_jobs_lost_candidate, ql3_jobs_lost_candidates, ql3_jobs_matches_fail_when, ql3_jobs_max_deaths, ql3_jobs_may_be_fenced, ql3_jobs_may_note, ql3_jobs_may_prune, ql3_jobs_may_scan, ql3_jobs_missed_at, ql3_jobs_named_incarnations, ql3_jobs_names_pids, ql3_jobs_names_sessions, ql3_jobs_neglected, ql3_jobs_note_event, ql3_jobs_note_inserter, ql3_jobs_note_is_due, ql3_jobs_note_missed_write, ql3_jobs_note_outcome, ql3_jobs_note_own_ending, ql3_jobs_note_queue, ql3_jobs_note_take, ql3_jobs_note_taker, ql3_jobs_note_writer, ql3_jobs_noted_queue, ql3_jobs_other_jobs_fate, ql3_jobs_owner_path, ql3_jobs_owner_schemas, ql3_jobs_presumption_holds, ql3_jobs_presumption_used, ql3_jobs_prune, ql3_jobs_prune_batch, ql3_jobs_prune_children, ql3_jobs_prune_deaths, ql3_jobs_prune_for_check, ql3_jobs_prune_takes, ql3_jobs_pulse, ql3_jobs_queue_of, ql3_jobs_queue_origin, ql3_jobs_queue_takes, ql3_jobs_read_ahead, ql3_jobs_record_batch, ql3_jobs_record_change, ql3_jobs_record_inserted, ql3_jobs_records_are_plain, ql3_jobs_records_fit, ql3_jobs_records_meaning, ql3_jobs_recover_batch, ql3_jobs_recoverer, ql3_jobs_recovery, ql3_jobs_recovery_tries, ql3_jobs_registry, ql3_jobs_repair_command, ql3_jobs_replace_records, ql3_jobs_replicated, ql3_jobs_reports_endings, ql3_jobs_requeue, ql3_jobs_requeue_columns, ql3_jobs_requeue_key, ql3_jobs_requeue_stop, ql3_jobs_require_attempt, ql3_jobs_resembles_take, ql3_jobs_restore_tag, ql3_jobs_result_wait, ql3_jobs_running_columns, ql3_jobs_running_job, ql3_jobs_running_jobs, ql3_jobs_sample_takes, ql3_jobs_scan_cost_max, ql3_jobs_scan_is_cheap, ql3_jobs_seen_step, ql3_jobs_sees_fences, ql3_jobs_settings, ql3_jobs_shared_doubt, ql3_jobs_short_id, ql3_jobs_shut_down, ql3_jobs_silence, ql3_jobs_source, ql3_jobs_stall_limit, ql3_jobs_stalls, ql3_jobs_starts_batch, ql3_jobs_stop_attempt, ql3_jobs_stop_effect, ql3_jobs_stop_effect_on, ql3_jobs_stop_is_futile, ql3_jobs_stop_overdue, ql3_jobs_stop_plan, ql3_jobs_stop_progress, ql3_jobs_stop_request, ql3_jobs_stops, ql3_jobs_suspect_jobs, ql3_jobs_table_or_none, ql3_jobs_taken, ql3_jobs_takers, ql3_jobs_takers_finish, ql3_jobs_takes, ql3_jobs_takes_fit, ql3_jobs_takes_job, ql3_jobs_time_stalls, ql3_jobs_truncated, ql3_jobs_update_row, ql3_jobs_upkeep_pause, ql3_jobs_used_up, ql3_jobs_vain_restarts, ql3_jobs_verdicts_for, ql3_jobs_version_entry, ql3_jobs_waiting_queries, ql3_jobs_with_lost_candidates, ql3_jobs_witness_turns, ql3_jobs_worker, ql3_jobs_written, ql3_jobs_written_job, ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[]) OR starts_with(proname, 'ql3_jobs_incarnation_')
        ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
   JOIN pg_namespace AS n ON n.oid = o.namespace
  CROSS JOIN LATERAL (
@@ -5452,7 +5885,7 @@ BEGIN
  -- Each object precedes those that it depends on.
  ORDER BY o.name <> ''::name, o.name <> 'ql3_jobs_alias_rows',
           array_position('{VIEW, FUNCTION, TABLE, INDEX}', o.type)) AS own LOOP
-    IF object.name = ANY ('{ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_row_xmin, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[])
+    IF object.name = ANY ('{ql3_jobs_job_holders, ql3_jobs_names_the_dead, ql3_jobs_next_verdicts, ql3_jobs_deleted_rows, ql3_jobs_deletions, ql3_jobs_is_delayed, ql3_jobs_is_local, ql3_jobs_job_rows, ql3_jobs_key_size, ql3_jobs_keys_of, ql3_jobs_latest_deletion, ql3_jobs_latest_start, ql3_jobs_latest_take, ql3_jobs_listed_jobs, ql3_jobs_may_take_jobs, ql3_jobs_note_deletions, ql3_jobs_note_takeovers, ql3_jobs_recent_workers, ql3_jobs_requeued, ql3_jobs_resting_row, ql3_jobs_row_xmin, ql3_jobs_running_plan, ql3_jobs_sampled_rows, ql3_jobs_start_is_exact, ql3_jobs_start_zone, ql3_jobs_tag_holders, ql3_jobs_tag_in, ql3_jobs_takeovers, ql3_jobs_valid_tag_in, ql3_jobs_wanted_ids, ql3_jobs_worker_column, ql3_jobs_exchange_events, ql3_jobs_outbox}'::name[])
        OR object.place <> 'ql3_queue_jobs'::name AND (
             object.place <> 'public'::name OR object.type = 'TABLE'
             OR starts_with(object.name, 'ql3_jobs_')
@@ -5667,8 +6100,9 @@ BEGIN
     CREATE TRIGGER ql3_bypassed AFTER INSERT OR UPDATE ON "public"."jobs"
       FOR EACH STATEMENT EXECUTE FUNCTION ql3_queue_jobs.ql3_jobs_bypassed();
     ALTER TABLE "public"."jobs" ENABLE REPLICA TRIGGER ql3_bypassed;
-    -- A repair follows a time in which the triggers did not work.
-    PERFORM ql3_queue_jobs.ql3_jobs_note_missed_write();
+    -- A repair follows a time in which the triggers did not work. For "ql3 doctor", a later time than
+    -- the triggers' argument shows that they have missed a write since.
+    PERFORM setval('ql3_queue_jobs.ql3_jobs_missed_at', floor(1e6 * attach::numeric)::bigint);
   END IF;
 END $$;
 $preset$; END $run$;
@@ -5697,6 +6131,6 @@ SELECT ql3_queue_jobs.ql3_jobs_id_of(j.*), ql3_queue_jobs.ql3_jobs_key_values(j.
        ARRAY[now()], 'earlier'
   FROM "public"."jobs" AS j WHERE ql3_queue_jobs.ql3_jobs_is_running(j.*) ORDER BY j.xmin::text
     ON CONFLICT DO NOTHING;
-SELECT ql3_queue_jobs.ql3_jobs_delete_finished();
+SELECT ql3_queue_jobs.ql3_jobs_delete_finished(NULL);
 $preset$; END $run$;
 COMMIT;

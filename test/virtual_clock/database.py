@@ -12,7 +12,7 @@ START = 1_800_000_000
 SLOTS = 30
 JOBS = """CREATE TABLE jobs (id bigint PRIMARY KEY, status text NOT NULL DEFAULT 'queued', attempts integer NOT NULL DEFAULT 0,
                              run_at timestamptz NOT NULL DEFAULT now(), lane text NOT NULL DEFAULT 'main', note text,
-                             CHECK (attempts <= 100))"""
+                             worker text, started timestamptz, CHECK (attempts <= 100))"""
 TABLE = ("--table", "jobs", "--running", "status = 'running'", "--requeue", "status = 'queued', note = now()::text")
 FAIL = ("--fail", "status = 'failed'", "--fail-when", "attempts >= 100")
 NOW = "to_timestamp(current_setting('sim.now')::float8)"

@@ -33,6 +33,8 @@ class Host:
     route: "direct", "proxy" or "pooler".
     patience: --presume-dead. Without it, `freezes` chooses between the lease and --no-freeze.
     is_old: the wrapper is of release 1.3.0, and makes no test connections.
+
+    Every third wrapper is of release 1.6.0, and has no quiet renewal.
     """
 
     def __init__(self, world, habit="polls", route="direct", patience=T, freezes=False, is_old=False, pool=1):
@@ -43,6 +45,8 @@ class Host:
         self.refusal = self.failed_test = self.witness_at = self.idle_since = self.reported_at = None
         self.is_paused = self.is_killed = self.reconnected = False
         self.due, self.failures, self.retest_at = world.now + world.chance.random(), 0, 0
+        self.has_quiet = not is_old and len(world.hosts) % 3 != 2
+        self.is_quiet = self.is_witness = False
         self.stops = []  # each as (time, job or queue, seconds of grace)
         world.hosts.append(self)
 
@@ -129,8 +133,11 @@ class Host:
         self.session = self.session or world.connect("ql3 run")
         if not self.reported_at:
             self.call("register", f"{LEASE} s", self.tag, 1, "0", self.route == "pooler")
-        [(result, is_witness)] = self.call("attend", self.freezes, self.patience and f"{self.patience} s", self.route == "direct", True,
-                                           self.reconnected)
+            self.call("due", True)
+            self.call("stop", False)
+        terms = self.patience and f"{self.patience} s", self.route == "direct", True
+        self.is_quiet = self.has_quiet and not (self.freezes or self.reconnected or self.is_witness) and self.call("quiet", *terms)[0][0]
+        [(result, self.is_witness)] = [("renewed", False)] if self.is_quiet else self.call("attend", self.freezes, *terms, self.reconnected)
         self.reported_at, self.reconnected, self.failures, self.due = world.now, False, 0, world.now + LEASE / 6
         if result in ("forfeited", "ended"):
             self.is_killed = True
@@ -138,7 +145,7 @@ class Host:
             return
         if world.has_stops:
             self.take_stops()
-        needs_entry = (is_witness or self.witness_at) and self.take_turn()
+        needs_entry = (self.is_witness or self.witness_at) and self.take_turn()
         if not self.is_old and (needs_entry or self.failed_test and world.now > self.retest_at):
             self.failed_test, self.retest_at = self.obstacle(), world.now + 30
             self.call("entry", self.failed_test)
@@ -157,7 +164,7 @@ class Host:
             [(idle_ms,)] = self.call("idle")
             idle_for = min(now - self.idle_since, float("inf") if idle_ms is None else idle_ms / 1000)
         self.idle_since = None
-        for subject, grace_ms, _ in self.call("stop", bool(self.stops), f"{idle_for:.3f} s"):
+        for subject, grace_ms, _ in () if self.is_quiet and not self.stops else self.call("stop", bool(self.stops), f"{idle_for:.3f} s"):
             if grace_ms is None:
                 self.idle_since = now - idle_for
             else:
@@ -269,7 +276,8 @@ class World:
     def recover(self):
         for job in self.listed().values():
             if job["incarnation_state"] in ("exited", "expired", "presumed"):
-                self.transition(job, ended=job["incarnation_state"], shutdown="shutdown" in (job["incarnation_silence"] or {}))
+                self.transition(job, ended=job["incarnation_state"], incarnation=job["incarnation"],
+                                shutdown="shutdown" in (job["incarnation_silence"] or {}))
 
     def stop_call(self, action, job=None, **more):
         return self.rows(f"SELECT {HOME}_requeue_stop(%s)", json.dumps({**(job or {}), "action": action, **more}))[0][0]

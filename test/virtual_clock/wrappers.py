@@ -20,7 +20,8 @@ class Wrapper(Host):
 
     def renew(self):
         super().renew()
-        if not self.is_paused and self.call("due", True) == [(True,)] and self.call("offer") == [(True,)] and not self.is_stuck:
+        is_due = not (self.is_paused or self.is_quiet) and self.call("due", True) == [(True,)]
+        if is_due and self.call("offer") == [(True,)] and not self.is_stuck:
             self.check()
 
     def check(self):

@@ -130,12 +130,6 @@ CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
       ->type_name("NAME");
 }
 
-void add_lock_limits(CLI::App& app, presets::LockLimits& into) {
-  add_duration(app, "--lock-wait", into.wait, std::chrono::seconds(1), std::chrono::hours(24),
-               "how long to retry while the queue's table is locked (default 10min)");
-  presets::add_lock_limit(app, into);
-}
-
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   app.add_option("--preset", into.preset,
                  fmt::format("attach a supported queue, after showing a summary: {}",
@@ -153,22 +147,11 @@ void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
                                "with a letter";
       })
       ->type_name("NAME");
-  app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
-      ->transform(choice_of({"retry", "fail"}));
-  app.add_flag_callback(
-      "--trust-pooler", [&into] { into.trust_pooler = true; },
-      "accept worker names that a pooler sets; safe if every worker sets a name");
-  app.add_flag_callback(
-      "--no-trust-pooler", [&into] { into.trust_pooler = false; },
-      "undo an earlier --trust-pooler");
-  app.add_option("--objects", into.objects,
-                 "where ql3's tables and functions go (default own-schema, if possible)")
-      ->transform(choice_of({"own-schema", "queue-schema"}));
   app.add_flag("--allow-published", into.allow_published,
                "create tables although a publication includes them");
   app.add_flag("--install-only", into.install_only,
                "create the preset's objects but register no source; needs no extension");
-  add_lock_limits(app, into.locks);
+  presets::add_lock_limits(app, into.locks);
 }
 
 void add_relation_options(CLI::App& app, AttachOptions& into) {
@@ -247,7 +230,7 @@ const Command detach_command(
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();
       add_queue_schema(app, options->request.schema);
-      add_lock_limits(app, options->request.locks);
+      presets::add_lock_limits(app, options->request.locks);
       app.footer("Example:\n  ql3 detach river");
       add_dry_run(app, options->request.dry_run);
       app.add_flag("--yes")->description("do not ask for confirmation; a script is never asked");

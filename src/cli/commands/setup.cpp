@@ -4,9 +4,13 @@
 
 #include <fmt/format.h>
 
+#include "cli/control/watchers.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/findings/installation.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
+#include "cli/presets/script.hpp"
+#include "cli/presets/table/catalog.hpp"
 #include "cli/watch/setup_options.hpp"
 #include "cli/watch/upgrade.hpp"
 
@@ -14,25 +18,86 @@ namespace ql3::cli::watch {
 
 namespace {
 
-std::string recoverer_text(const SourceName& source) {
-  if (source.by_wrappers()) return "its workers' wrappers recover it";
-  if (source.schema.empty()) return "a supervisor of the extension recovers it";
-  if (!source.is_preset) return "only ql3 watch can recover a custom view";
-  return "ql3 watch recovers it; to do without, stop that and run ql3 setup --no-watcher";
+std::string recoverer_text(Connection& connection, const SourceName& source) {
+  if (source.by_wrappers()) return "and its workers' wrappers recover it";
+  if (source.schema.empty()) return "and a supervisor of the extension recovers it";
+  if (!source.is_preset) return "and only ql3 watch can recover a custom view";
+  if (latest_report(connection, source).empty()) {
+    return "but its watcher is not running, so nothing recovers it; start ql3 watch, or run "
+           "ql3 setup --no-watcher";
+  }
+  return "and ql3 watch recovers it; to do without, stop that and run ql3 setup --no-watcher";
 }
 
-void print_next_steps(const SetupRequest& request, const std::vector<SourceName>& sources) {
-  Connection connection(connection_to(request.database));
-  for (const presets::Queue& queue : presets::detect_queues(connection)) {
-    const auto source = std::ranges::find(sources, queue.settings.kind, &SourceName::kind);
-    const std::string option = presets::option_for_watcher(queue.settings);
-    if (source == sources.end() || !source->by_wrappers() || option.empty()) continue;
-    log::warn("{}: {} has no effect until ql3 watch runs", source->kind, option);
+void log_findings(const std::vector<findings::Finding>& found) {
+  for (const findings::Finding& each : found) {
+    log::warn("{}{}{}; {}", each.kind, each.kind.empty() ? "" : ": ", each.text, each.fix);
   }
+}
+
+void warn_about_queue(inspect::QueueReader& reader, const presets::Queue& queue,
+                      const SourceName& source) {
+  if (source.by_wrappers() && queue.settings.restart_stalled.count() != 0) {
+    log::warn("{}: --restart-stalled has no effect until ql3 watch runs", source.kind);
+  }
+  try {
+    log_findings(findings::examine_installation(reader, queue));
+  } catch (const StoreError& error) {
+    log::warn("{}: cannot check the installation: {}", source.kind, error.what());
+  }
+}
+
+// Why the queue is not protected, or an empty string. The options of --table are lost with ql3's
+// schema.
+std::string remaining_damage(inspect::QueueReader& reader, const presets::Queue* queue,
+                             const SourceName& source) {
+  if (queue != nullptr) {
+    const presets::Damage damage = reader.damage(*queue);
+    return damage.is_harmless ? "" : damage.text;
+  }
+  if (!source.is_preset) return {};
+  return "ql3's objects for it are gone; repeat its setup with --table and its options, or run ql3 "
+         "detach " +
+         source.kind;
+}
+
+// A deploy with a command for each table must get to the one that repairs another table.
+bool is_requested(Connection& connection, const SetupRequest& request,
+                  const presets::Queue* queue) {
+  const std::string& table = request.queue.table.name;
+  return table.empty() ||
+         (queue != nullptr && queue->table_oid == presets::find_table(connection, table, "").oid);
+}
+
+// Returns false if one of the requested queues is damaged.
+bool report_outcome(const SetupRequest& request, std::vector<SourceName> sources) {
+  inspect::QueueReader reader(connection_to(request.database));
+  // The shared tables may have moved.
+  for (const SourceName& now : registered_sources(reader.connection())) {
+    std::ranges::replace_if(
+        sources,
+        [&](const SourceName& each) { return each.kind == now.kind && !each.schema.empty(); }, now);
+  }
+  log_findings(findings::examine_schemas(reader));
+  const std::vector<presets::Queue> queues = reader.queues();
+  std::vector<presets::Queue> intact;
+  bool is_complete = true;
   for (const SourceName& source : sources) {
-    fmt::print("Queue {} is set up, and {}.\n", printable(source.kind), recoverer_text(source));
+    const auto found = std::ranges::find_if(queues, [&](const presets::Queue& each) {
+      return each.installed_revision != 0 && each.settings.kind == source.kind;
+    });
+    const presets::Queue* const queue = found == queues.end() ? nullptr : &*found;
+    if (const std::string damage = remaining_damage(reader, queue, source); !damage.empty()) {
+      log::warn("queue {} is damaged: {}", source.kind, damage);
+      if (is_requested(reader.connection(), request, queue)) is_complete = false;
+      continue;
+    }
+    if (queue != nullptr) warn_about_queue(reader, intact.emplace_back(*queue), source);
+    fmt::print("Queue {} is set up, {}.\n", printable(source.kind),
+               recoverer_text(reader.connection(), source));
   }
-  fmt::print("Start each worker with: ql3 run --presume-dead 60s -- COMMAND\n");
+  if (is_complete) fmt::print("{}", presets::worker_command(intact));
+  return is_complete;
 }
 
 int set_up_queues(const SetupOptions& options) {
@@ -44,11 +109,11 @@ int set_up_queues(const SetupOptions& options) {
     sources = set_up_sources(request, true);
   });
   if (has_run && request.consent.dry_run) return done;
-  if (!has_run || sources.empty() || !require_current_shared_objects(request, sources)) {
+  if (!has_run || sources.empty() || !require_current_shared_objects(request, sources) ||
+      !report_outcome(request, sources)) {
     log::error("the setup was not completed");
     return not_converged;
   }
-  print_next_steps(request, sources);
   return done;
 }
 

@@ -237,6 +237,10 @@ void register_source(Connection& queue, const SourceName& source) {
   }
 }
 
+bool would_move(Connection& queue, const SourceName& source) {
+  return presets::sql_identifier(place_of(queue, source).home) != source.schema;
+}
+
 std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
   const SharedPlace place = place_of(queue, source);
   constexpr int last_revision_with_new_tables = 2;

@@ -10,8 +10,9 @@
 namespace ql3::cli::watch {
 
 // Of the files in sql/. Revision 1 has no shared results or logs. Revision 3 adds no table; it
-// lets pg_dump read the tables, and a subscriber receive them.
-inline constexpr int shared_revision = 3;
+// lets pg_dump read the tables, and a subscriber receive them. Revision 4 stores each job's fate in
+// the history.
+inline constexpr int shared_revision = 4;
 
 // The schema, view and transition are quoted for SQL. A kind has only letters, digits and
 // underscores.
@@ -47,6 +48,10 @@ std::string registration_script(Connection& queue, const SourceName& source);
 
 // Runs that script.
 void register_source(Connection& queue, const SourceName& source);
+
+// Whether that script would move the shared objects of a registered source to a schema of their
+// own.
+bool would_move(Connection& queue, const SourceName& source);
 
 // A publication that would send new shared tables to its subscribers, or an empty string.
 std::string publication_of_new_tables(Connection& queue, const SourceName& source);

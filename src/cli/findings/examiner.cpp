@@ -10,6 +10,7 @@
 #include "cli/control/routing.hpp"
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
+#include "cli/findings/installation.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/late_workers.hpp"
 #include "cli/findings/outbox.hpp"
@@ -145,6 +146,7 @@ class Examination {
     }
     add_all(examine_workers(fleets_, sessions_));
     add_all(examine_notifier(supervision_, sessions_));
+    if (options_.covers_setup && report_.sees_watchers) add_all(examine_schemas(reader));
     if (options_.covers_setup) add_all(examine_dumps(watch::find_lost_dumps(connection)));
   }
 
@@ -253,6 +255,7 @@ class Examination {
       const bool sees_workers = attempt(&queue, "the workers", [&] {
         fleets_.push_back({kind, read_fleet(reader, queue), supervision_[kind], {}});
         if (counts_.contains(kind)) fleets_.back().running = counts_[kind]->groups;
+        if (options_.covers_setup) add_all(examine_installation(reader, queue));
         add_all(examine_running_option(queue, read_unmatched_changes(reader, queue)));
         add_all(examine_late_workers(fleets_.back(), read_lost_jobs(reader, queue), sessions_));
         add_all(examine_deploys(kind, read_sparable_jobs(reader, queue)));

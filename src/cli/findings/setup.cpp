@@ -17,17 +17,17 @@ constexpr std::int64_t unmatched_changes_min = 3;
 // The statistics restart after a crash, and so does the unlogged table. While every row matches
 // --waiting, the changes have only rescheduled jobs.
 constexpr const char* unmatched_changes_query = R"(
-SELECT (SELECT sum(pg_stat_get_tuples_updated(relid) + pg_stat_get_tuples_deleted(relid))
+SELECT (SELECT sum(pg_stat_get_tuples_updated(relid::oid) + pg_stat_get_tuples_deleted(relid::oid))
           FROM (SELECT '@table@'::regclass
-                UNION SELECT relid FROM pg_partition_tree('@table@')) AS j (relid))
-       - coalesce(max(changes), 0) AS changes
+                UNION SELECT relid FROM pg_catalog.pg_partition_tree('@table@')) AS j (relid))
+       - coalesce(max(changes), 0)::numeric AS changes
   FROM @home@.@prefix@_takers WHERE id = 'attach'
 HAVING coalesce(pg_sequence_last_value(
          pg_get_serial_sequence('@home@.@prefix@_takers', 'last_take')::regclass), -2) + 1
-       < coalesce(date_part('epoch', max(noted_at)), 0)
+       OPERATOR(pg_catalog.<) coalesce(date_part('epoch', max(noted_at)), 0)
    AND NOT EXISTS (SELECT FROM @home@.@records@) AND NOT EXISTS (SELECT FROM @home@.@prefix@_deaths)
    AND NOT EXISTS (SELECT FROM @home@.@prefix@_takers WHERE id LIKE 'inserter %')
-   AND (pg_stat_get_tuples_deleted('@table@'::regclass) > 0
+   AND (pg_stat_get_tuples_deleted('@table@'::regclass::oid) > 0
         OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
 
 }  // namespace
@@ -92,6 +92,9 @@ std::vector<Finding> examine_recovery(const std::string& kind, const oncall::Kin
                               facts.needs_watcher ? "watch" : "supervise");
     if (facts.needs_watcher && facts.has_any_watcher && !supervision.watched) {
       finding.fix = "restart ql3 watch with --yes; it looks for new queues only when it starts";
+    } else if (supervision.watched && supervision.watched->is_preset) {
+      finding.fix +=
+          "; or let the wrappers recover the queue: ql3 setup --no-watcher --kind " + kind;
     }
   }
   if (counts.paused) {

@@ -15,6 +15,9 @@ SELECT (SELECT error FROM @home@.@prefix@_recovery) AS of_check, count(*) AS job
        (array_agg(error ORDER BY tried_at DESC))[1] AS of_job
   FROM @home@.@prefix@_recovery_tries WHERE error IS NOT NULL)";
 
+constexpr const char* limit_error_query =
+    "SELECT max(limit_error) AS error FROM @home@.@prefix@_check_progress";
+
 constexpr const char* watcher_fix = "start ql3 watch, and keep it running";
 
 std::optional<Finding> incapacity_of(const Wrapper& wrapper, const Fleet& fleet) {
@@ -40,8 +43,14 @@ std::optional<Finding> incapacity_of(const Wrapper& wrapper, const Fleet& fleet)
 
 CheckErrors read_check_errors(inspect::QueueReader& reader, const presets::Queue& queue) {
   const nlohmann::json row = reader.rows(queue, check_errors_query).at(0);
-  return {inspect::text_of(row, "of_check"), inspect::number_of(row, "jobs").value_or(0),
-          inspect::text_of(row, "id"), inspect::text_of(row, "of_job")};
+  CheckErrors errors = {inspect::text_of(row, "of_check"),
+                        inspect::number_of(row, "jobs").value_or(0), inspect::text_of(row, "id"),
+                        inspect::text_of(row, "of_job")};
+  if (queue.settings.max_runtime.count() == 0) return errors;
+  errors.of_limit = queue.installed_revision < presets::first_revision_with_limit
+                        ? "the preset is outdated"
+                        : inspect::text_of(reader.rows(queue, limit_error_query).at(0), "error");
+  return errors;
 }
 
 bool has_recoverer(const Fleet& fleet) {
@@ -55,10 +64,17 @@ std::vector<Finding> examine_wrappers_recovery(const presets::Settings& settings
                                                const CheckErrors& errors) {
   const std::string& kind = settings.kind;
   std::vector<Finding> found;
-  if (const std::string option = presets::option_for_watcher(settings); !option.empty()) {
+  if (!errors.of_limit.empty()) {
+    found.push_back(failure("limit_not_enforced",
+                            "the wrappers cannot enforce --max-runtime: " + errors.of_limit,
+                            "correct the cause, or start ql3 watch")
+                        .of(kind));
+  }
+  if (settings.restart_stalled.count() != 0) {
     Finding& finding = found.emplace_back(
-        failure("no_watcher", option + " needs one",
-                fmt::format("{}, or run ql3 setup --kind {} {} off", watcher_fix, kind, option))
+        failure(
+            "no_watcher", "--restart-stalled needs one",
+            fmt::format("{}, or run ql3 setup --kind {} --restart-stalled off", watcher_fix, kind))
             .of(kind));
     finding.title = "No watcher is running for " + kind;
     finding.state = "unsupervised";

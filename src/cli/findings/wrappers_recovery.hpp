@@ -12,6 +12,7 @@ struct CheckErrors {
   std::int64_t jobs = 0;  // whose transition has failed
   std::string id = {};    // of one of them
   std::string of_job = {};
+  std::string of_limit = {};  // why --max-runtime is not enforced
 };
 
 // Throws StoreError.

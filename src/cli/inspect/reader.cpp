@@ -23,7 +23,8 @@ constexpr Clock::Length detection_age_max = std::chrono::seconds(30);
 constexpr std::string_view raised_result_state = "01Q04";
 
 // A read must not wait behind a migration. With row_security off, a policy that could hide jobs
-// raises an error instead. A table's options need the search path of its transition.
+// raises an error instead. Only --waiting and --due get the search path of the transition, on which
+// other roles may be able to create functions.
 constexpr const char* inspection_settings =
     "SET LOCAL lock_timeout = '2s'; SET LOCAL statement_timeout = '10s'; SET LOCAL jit = off;"
     "SET LOCAL row_security = off; SET LOCAL max_parallel_workers_per_gather = 0;";
@@ -117,8 +118,12 @@ std::string QueueReader::evaluate(const presets::Queue& queue, const std::string
     obstacles_[queue.owner] = watch::login_obstacle(connection_, queue.owner);
   }
   const std::string& obstacle = obstacles_[queue.owner];
-  const std::string settings =
-      fmt::format("{} SET LOCAL search_path = @search_path@;", inspection_settings);
+  const bool has_option =
+      query.find("@waiting@") != std::string::npos || query.find("@due@") != std::string::npos;
+  const bool needs_path =
+      has_option && queue.settings.table && !queue.settings.table->options.waiting.empty();
+  const std::string settings = fmt::format("{} SET LOCAL search_path = {};", inspection_settings,
+                                           needs_path ? "@search_path@" : "pg_catalog, pg_temp");
   if (obstacle.empty()) {
     const std::string start =
         fmt::format("SET TRANSACTION ISOLATION LEVEL READ COMMITTED{}",
@@ -153,7 +158,8 @@ nlohmann::json QueueReader::as_rows(const presets::Queue& queue, const std::stri
   if (queue.owner.empty()) throw StoreError("55000", {"the job table no longer exists", "", ""});
   const std::string text = evaluate(
       queue,
-      fmt::format("SELECT coalesce(json_agg(ql3_row), '[]')::text FROM ({}) AS ql3_row", query),
+      fmt::format("SELECT coalesce(pg_catalog.json_agg(ql3_row), '[]')::text FROM ({}) AS ql3_row",
+                  query),
       values, writes);
   nlohmann::json found = nlohmann::json::parse(text, nullptr, false);
   if (!found.is_array()) throw StoreError(StoreCode::malformed, "the queue's rows are not JSON");

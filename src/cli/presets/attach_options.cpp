@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "cli/options/choice.hpp"
+
 namespace ql3::cli::presets {
 
 namespace {
@@ -34,7 +36,9 @@ CLI::Option* add_time_limit(CLI::App& app, const char* name, std::optional<Milli
 
 }  // namespace
 
-void add_lock_limit(CLI::App& app, LockLimits& into) {
+void add_lock_limits(CLI::App& app, LockLimits& into) {
+  add_duration(app, "--lock-wait", into.wait, std::chrono::seconds(1), std::chrono::hours(24),
+               "how long to retry while the queue's table is locked (default 10min)");
   add_duration(app, "--lock-limit", into.hold, Milliseconds(300), std::chrono::minutes(5),
                "how long a change may block the queue's writers (default 800ms)")
       ->envname("QL3_LOCK_LIMIT");
@@ -111,6 +115,17 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "stop an idle worker that has left due jobs waiting for this long, so that its "
                  "process manager restarts it; a process that also serves requests is restarted as "
                  "a whole (needs ql3 run; default off)");
+  app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
+      ->transform(choice_of({"retry", "fail"}));
+  app.add_flag_callback(
+      "--trust-pooler", [&into] { into.trust_pooler = true; },
+      "accept worker names that a pooler sets; safe if every worker sets a name");
+  app.add_flag_callback(
+      "--no-trust-pooler", [&into] { into.trust_pooler = false; },
+      "undo an earlier --trust-pooler");
+  app.add_option("--objects", into.objects,
+                 "where ql3's tables and functions go (default own-schema, if possible)")
+      ->transform(choice_of({"own-schema", "queue-schema"}));
   CLI::Option* const no_fence = app.add_flag_callback(
       "--no-fence", [&into] { into.has_fence = false; },
       "let a worker change a job that ql3 has taken from it");

@@ -8,6 +8,6 @@ namespace ql3::cli::presets {
 // Adds --table and its options, --max-deaths and --max-runtime. Returns --table.
 CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into);
 
-void add_lock_limit(CLI::App& app, LockLimits& into);
+void add_lock_limits(CLI::App& app, LockLimits& into);
 
 }  // namespace ql3::cli::presets

@@ -151,11 +151,15 @@ Queue configure_queue(Connection& connection, const AttachRequest& request, Queu
     log::warn("ql3's tables will be in schema \"{}\", because {}; --objects own-schema moves them",
               queue.schema, reason);
   }
-  if (const std::string role = other_creator(connection, queue); !role.empty()) {
+  // ql3 setup ends with the findings of ql3 doctor, which cover this.
+  const std::string role =
+      request.is_setup ? "" : other_creator(connection, queue.home(), queue.owner);
+  if (!role.empty()) {
     log::warn(
-        "{} may create functions in schema \"{}\", and could make ql3 run them as role \"{}\"; "
-        "revoke that privilege, or use --objects own-schema",
-        role, queue.schema, queue.owner);
+        "role \"{}\" may create functions in schema \"{}\", and could make ql3 run them as role "
+        "\"{}\"; "
+        "ql3 doctor gives the remedy",
+        role, queue.home(), queue.owner);
   }
   return queue;
 }
@@ -163,8 +167,9 @@ Queue configure_queue(Connection& connection, const AttachRequest& request, Queu
 void print_attach_script(Connection& connection, const Queue& queue, RunAs run_as,
                          Milliseconds lock_limit) {
   const bool checks_publications = queue.owner.empty() || adds_tables(connection, queue);
-  fmt::print("-- ql3 preset for {}, revision {}\n--\n{}{}\n", queue.preset.releases,
-             queue.preset.revision, render(queue, queue.preset.notes),
+  fmt::print("-- ql3 preset for {}, revision {}\n--\n-- {}{}{}\n", queue.preset.releases,
+             queue.preset.revision, worker_command({&queue, 1}),
+             render(queue, queue.preset.probe_notes + queue.preset.notes),
              check_script(queue, run_as, checks_publications));
   if (queue.owner.empty() && !queue.preset.index_name.empty()) {
     fmt::print("-- With access to the queue, its CREATE INDEX CONCURRENTLY appears here.\n\n");
@@ -237,6 +242,24 @@ std::string try_table(const DatabaseOptions& database, const Queue& queue, RunAs
   }
 }
 
+void warn_of_activated_limit(const DatabaseOptions& database, Queue queue, RunAs run_as) {
+  const Milliseconds limit = queue.settings.max_runtime;
+  if (queue.installed_revision != first_revision_with_recovery || limit.count() == 0) return;
+  queue.settings.own_schema = queue.installed_home != queue.schema;
+  try {
+    const char* const by_wrappers = "SELECT count(*) FROM @home@.@prefix@_recovery";
+    if (evaluate_as_owner(connection_to(database), queue, run_as, by_wrappers) == "0") return;
+  } catch (const StoreError& error) {
+    // The repair of a damaged queue may give it to the wrappers.
+    if (error.sqlstate().empty()) throw;
+  }
+  log::warn(
+      "{}: --max-runtime ({}) had no effect without a watcher. After this upgrade, the wrappers "
+      "stop "
+      "the worker of a job that runs for longer; --max-runtime off removes the limit",
+      queue.settings.kind, to_text(limit));
+}
+
 }  // namespace
 
 void require_room_for(std::size_t queues) {
@@ -255,6 +278,11 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
   }
   if (request.has_fence.value_or(settings.has_fence) != settings.has_fence) return true;
   if (request.has_outbox.value_or(settings.has_outbox) != settings.has_outbox) return true;
+  if (!request.on_death.empty() && (request.on_death == "fail") != settings.fail_on_death)
+    return true;
+  if (!request.objects.empty() && (request.objects == "own-schema") != settings.own_schema)
+    return true;
+  if (request.trust_pooler.value_or(settings.trust_pooler) != settings.trust_pooler) return true;
   if (request.result_wait && request.result_wait != result_wait_of(installed)) return true;
   if (request.form && request.form != installed.preset.form) return true;
   if (request.spare_deploys.value_or(settings.spare_deploys) != settings.spare_deploys) return true;
@@ -285,8 +313,9 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
       request.install_only || (queue.installed_revision != 0 && !has_extension(connection));
   const RunAs run_as = install_only ? RunAs::session : RunAs::extension;
   const std::string table_summary = try_table(database, queue, run_as, consent);
+  warn_of_activated_limit(database, queue, run_as);
   // A table's notes state a limitation that the user must know before agreeing.
-  const std::string notes = is_table ? table_summary + application_notes(queue) : "";
+  const std::string notes = is_table ? table_summary + application_notes(queue, false) : "";
   if (summary != nullptr) return summary->add_queue(queue, notes);
   if (consent.dry_run) {
     print_attach_script(connection, queue, run_as, request.locks.hold);
@@ -312,8 +341,10 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   }
   answer(database, install_only ? "installed" : "attached");
   if (database.json) return;
-  fmt::print("\n{}{}\n{}", consent.yes ? table_summary : "", describe_death_policy(queue.settings),
-             application_notes(queue));
+  fmt::print("\n{}{}\n{}{}", consent.yes ? table_summary : "",
+             describe_death_policy(queue.settings),
+             request.is_setup ? "" : worker_command({&queue, 1}),
+             application_notes(queue, !request.is_setup));
   if (install_only) return;
   fmt::print("\nOther commands refer to this queue as the kind \"{}\".\n", queue.settings.kind);
   fmt::print("Restart the workers, and then run: ql3 supervise\n");

@@ -52,6 +52,7 @@ struct AttachRequest {
   std::string objects;       // own-schema or queue-schema
   bool allow_published = false;
   bool install_only = false;
+  bool is_setup = false;  // ql3 setup gives the worker's command itself, and no advice about probes
   LockLimits locks;
 };
 

@@ -18,7 +18,7 @@ constexpr const char* table_views =
 
 // A timestamp column is in the time zone of the application, as in the transition.
 constexpr const char* due_option =
-    "CASE WHEN pg_typeof(@due@) = 'timestamp'::regtype\n"
+    "CASE WHEN pg_catalog.pg_typeof(@due@) OPERATOR(pg_catalog.=) 'timestamp'::regtype\n"
     "     THEN (@due@)::timestamp AT TIME ZONE (SELECT name FROM ql3_inline.zone AS zone)\n"
     "     ELSE (@due@)::timestamptz END";
 

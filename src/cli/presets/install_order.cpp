@@ -35,7 +35,8 @@ constexpr const char* table_column_script =
 constexpr std::string_view before_adapter[] = {
     "common/leases", "common/lease-comment", "common/deaths", "common/children", "common/shutdowns",
     "common/presume", "common/routes", "common/leftovers", "common/witness",
-    "common/damage", "common/defaults", "trigger/defaults", "trigger/library", "column/defaults"};
+    "common/damage", "common/owner-path", "common/defaults",
+    "trigger/defaults", "trigger/library", "column/defaults"};
 
 constexpr std::string_view after_adapter[] = {
     "trigger/check-citus", "common/check",
@@ -48,8 +49,8 @@ constexpr std::string_view after_adapter[] = {
     "common/source", "common/queue-takes", "trigger/note-queues", "column/note-queues",
     "common/stalls", "common/stops",
     "trigger/table-requeue", "column/table-requeue", "common/table-transition", "common/transition",
-    "common/recovery", "common/recovery-check", "common/successor", "common/aliases",
-    "common/outbox"};
+    "common/recovery", "common/recovery-batch", "common/recovery-check", "common/renewal",
+    "common/successor", "common/aliases", "common/outbox"};
 
 constexpr std::string_view closing_files[] = {
     "common/own-tables", "common/subscribers", "common/close", "common/readers", "common/reopen"};

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/presets/inspection.hpp"
+#include "cli/presets/quoting.hpp"
 #include "cli/presets/script.hpp"
 
 namespace ql3::cli::presets {
@@ -34,22 +35,27 @@ SELECT count(*) FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamesp
  WHERE n.nspname = @home_name@ AND c.relname = ANY (@home_names@) AND c.relkind = 'r'
    AND c.relpersistence = 'p')";
 
-// The schema's owner could drop ql3's objects anyway.
+// A login also has the privileges of each role that it can set. A superuser is a member of every
+// role.
 constexpr const char* other_creator_query = R"(
 SET LOCAL search_path = pg_catalog, pg_temp;
-SELECT coalesce(nullif(a.grantee, 0)::regrole::text, 'PUBLIC')
-  FROM pg_namespace AS n JOIN pg_class AS t ON t.relnamespace = n.oid, aclexplode(n.nspacl) AS a
- WHERE n.nspname = @schema_name@ AND t.relname = '@table_name@' AND a.privilege_type = 'CREATE'
-   AND a.grantee <> n.nspowner
-   AND pg_has_role(nullif(a.grantee, 0), t.relowner, 'MEMBER') IS NOT TRUE
- ORDER BY a.grantee LIMIT 1)";
+SELECT min(login.rolname::text) FROM pg_namespace AS n, pg_database AS d, pg_roles AS login
+ WHERE n.nspname = {}::name AND d.datname = current_catalog AND login.rolcanlogin
+   AND NOT pg_has_role(login.oid, {}::name, 'MEMBER')
+   AND NOT pg_has_role(login.oid, d.datdba, 'MEMBER')
+   AND has_database_privilege(login.oid, d.oid, 'CONNECT')
+   AND (pg_has_role(login.oid, n.nspowner, 'MEMBER') OR EXISTS (
+          SELECT FROM aclexplode(n.nspacl)
+           WHERE privilege_type = 'CREATE'
+             AND pg_has_role(login.oid, nullif(grantee, 0), 'MEMBER') IS NOT FALSE)))";
 
 }  // namespace
 
-std::string other_creator(Connection& connection, const Queue& queue) {
-  if (queue.settings.own_schema) return {};
-  const Result role = connection.query_script(render(queue, other_creator_query), placement_limit);
-  return role.rows() == 0 ? std::string() : std::string(role.text(0, 0));
+std::string other_creator(Connection& connection, const std::string& schema,
+                          const std::string& owner) {
+  const std::string query =
+      fmt::format(other_creator_query, sql_literal(schema), sql_literal(owner));
+  return std::string(connection.query_script(query, placement_limit).text(0, 0));
 }
 
 std::string choose_home(Connection& connection, Queue& queue) {

@@ -15,9 +15,10 @@ std::string choose_home(Connection& connection, Queue& queue);
 // Whether an attach would create or move a table, which a subscriber then lacks.
 bool adds_tables(Connection& connection, const Queue& queue);
 
-// A role that may create objects beside ql3's, or an empty string. Its function with the job
+// Another login that may create objects beside ql3's, or an empty string. Its function with the job
 // table's row type would be preferred to one of ql3's that takes any row, and would run as the
 // table's owner.
-std::string other_creator(Connection& connection, const Queue& queue);
+std::string other_creator(Connection& connection, const std::string& schema,
+                          const std::string& owner);
 
 }  // namespace ql3::cli::presets

@@ -42,6 +42,11 @@ void list_objects(Preset& preset) {
   preset.objects.assign(names.begin(), names.end());
   std::ranges::set_difference(names_in_home(preset, preset.outbox), names,
                               std::back_inserter(preset.outbox_objects));
+  // Common functions of revision 7. An adapter of that time may still define the first.
+  for (const char* suffix : {"_job_holders", "_names_the_dead", "_next_verdicts"}) {
+    if (!names.contains(preset.prefix() + suffix))
+      preset.retired.push_back(preset.prefix() + suffix);
+  }
 }
 
 // An attach can change the form, and then drops what only the other one has.
@@ -78,6 +83,7 @@ void parse_preset_header(const std::string& header, Preset& preset) {
         fmt::format("preset {} needs one line \"-- {}: ...\"", preset.name, key));
   };
   preset.has_column_form = !directive_values(header, "Worker").empty();
+  preset.tag_url = header_text(header, "Tag-url");
   preset.releases = required("Releases");
   preset.default_schema = required("Schema");
   preset.table = required("Table");
@@ -123,6 +129,7 @@ const SqlFiles& files_of(const std::string& adapter, Form form) {
 
 void read_scripts(const SqlFiles& files, Preset& preset) {
   preset.notes += notes_of(files);
+  preset.probe_notes = files.section("probes");
   preset.timeout_fix = header_text(files.section(SqlFiles::header), "Timeout-fix");
   preset.check = files.section("check");
   preset.install = files.section("install");
@@ -169,6 +176,7 @@ Preset load_preset_file(const std::string& name, Form form) {
                              .deletes_finished = header_text(header, "Deletes-finished") == "yes"};
     parse_preset_header(header, preset);
     preset.notes = notes_of(own);
+    preset.install = own.section("install");
     return preset;
   }
   parse_preset_header(header, preset);
@@ -257,6 +265,8 @@ Preset preset_for_table(const std::string& name, const std::string& kind, const 
     preset.column_options = named.column_options;
     preset.declared_views = named.declared_views;
     preset.default_schema = named.default_schema;
+    preset.tag_url = form == Form::trigger ? named.tag_url : "";
+    preset.install += named.install;
     preset.notes = named.notes + preset.notes;
     if (named.default_max_deaths) preset.default_max_deaths = named.default_max_deaths;
   }

@@ -53,9 +53,11 @@ struct Preset {
   std::pair<std::string, std::string> column_options;  // its --worker and --started
   DeclaredViews declared_views;
   std::string timeout_fix;  // advice about the queue's own time limit
+  std::string tag_url;      // the usual argument of ql3 run --tag-url, if the driver needs that
 
   // Scripts, in which render() replaces the placeholders of the reserved names.
   std::string notes;
+  std::string probe_notes;  // how a supervisor can check a worker that has no wrapper
   std::string check;
   std::string install;
   std::string outbox;    // follows `install`, with Settings::has_outbox

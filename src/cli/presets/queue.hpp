@@ -57,12 +57,8 @@ struct Queue {
 inline constexpr int first_revision_with_home = 3;
 inline constexpr int first_revision_with_pulse = 5;
 inline constexpr int first_revision_with_recovery = 7;
-
-// A stored option that only a watcher or a supervisor applies, or an empty string.
-inline std::string option_for_watcher(const Settings& settings) {
-  if (settings.max_runtime.count() != 0) return "--max-runtime";
-  return settings.restart_stalled.count() != 0 ? "--restart-stalled" : "";
-}
+// From this one on, the wrappers enforce --max-runtime.
+inline constexpr int first_revision_with_limit = 8;
 
 // The schema that ql3 creates for a kind.
 std::string own_schema_of(const std::string& kind);

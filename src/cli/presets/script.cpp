@@ -203,7 +203,7 @@ ScriptValues placeholders_of(const Queue& queue) {
     values.merge(declared_placeholders(*preset.declared));
   }
   values.try_emplace("search_path", "pg_catalog, pg_temp");
-  values.try_emplace("search_path_text", "'pg_catalog, pg_temp'");
+  values.try_emplace("waiting_path", "'pg_catalog, pg_temp'");
   values.try_emplace("queue_origin", "NULL::text");
   return values;
 }
@@ -230,8 +230,18 @@ std::string render(const Queue& queue, std::string_view text) {
   return fill_script(text, placeholders_of(queue));
 }
 
-std::string application_notes(const Queue& queue) {
-  std::istringstream lines(render(queue, queue.preset.notes));
+std::string worker_command(std::span<const Queue> queues) {
+  std::set<std::string> options;
+  for (const Queue& queue : queues) {
+    if (!queue.preset.tag_url.empty()) options.insert(" --tag-url " + queue.preset.tag_url);
+  }
+  return fmt::format("Start each worker with: ql3 run --presume-dead 60s{} -- COMMAND\n",
+                     fmt::join(options, ""));
+}
+
+std::string application_notes(const Queue& queue, bool with_probes) {
+  const Preset& preset = queue.preset;
+  std::istringstream lines(render(queue, (with_probes ? preset.probe_notes : "") + preset.notes));
   std::string notes;
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with("-- ")) notes += line.substr(3) + "\n";

@@ -1,6 +1,7 @@
 // Turns a preset's templates into the SQL for one queue. Needs no connection.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -24,7 +25,10 @@ inline constexpr std::string_view flush_commit =
 std::string render(const Queue& queue, std::string_view text);
 
 // What the application must configure, as plain text.
-std::string application_notes(const Queue& queue);
+std::string application_notes(const Queue& queue, bool with_probes);
+
+// The line that tells how to start a worker of these queues.
+std::string worker_command(std::span<const Queue> queues);
 
 // Each of these is one transaction. Those that change the queue's table time out rather than block
 // its writers for longer than `lock_limit`, and can be repeated.

@@ -12,6 +12,7 @@
 #include "cli/control/other_tools.hpp"
 #include "cli/control/privileges.hpp"
 #include "cli/control/script.hpp"
+#include "cli/control/watchers.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
@@ -68,10 +69,11 @@ class SourceSetup {
     }
     if (!request_.view.empty() &&
         (!queue.table.name.empty() || queue.max_deaths || queue.max_runtime ||
-         queue.restart_stalled || queue.has_fence.has_value() || queue.spare_deploys.has_value())) {
+         queue.restart_stalled || queue.has_fence.has_value() || queue.spare_deploys.has_value() ||
+         !queue.on_death.empty() || queue.trust_pooler.has_value())) {
       throw std::invalid_argument(
-          "--view excludes --table, --max-deaths, --max-runtime, --no-fence, --spare-deploys and "
-          "--restart-stalled");
+          "--view excludes --table, --max-deaths, --max-runtime, --no-fence, --spare-deploys, "
+          "--on-death, --trust-pooler and --restart-stalled");
     }
     if (!queue.table.name.empty() && request_.kinds.size() > 1) {
       throw std::invalid_argument("--table takes at most one --kind");
@@ -235,6 +237,7 @@ class SourceSetup {
     }
     request.schema = queue.schema;
     request.install_only = is_bridged(queue.settings.kind);
+    request.is_setup = request_.is_standalone;
     request.allow_published = request_.allow_published;
     presets::attach_preset(request_.database, request, consent,
                            summarizes(consent) ? &summary_ : nullptr);
@@ -288,6 +291,7 @@ class SourceSetup {
 
   bool add_preset(const presets::Queue& queue, const Consent& consent) {
     check_extension(queue);
+    if (request_.takes_from_watcher) require_no_watcher(queue_, queue.settings.kind);
     const bool bridged = is_bridged(queue.settings.kind);
     const bool is_changed = presets::changes_settings(request_.queue, queue);
     const bool is_new = queue.installed_revision == 0 || is_changed ||
@@ -303,15 +307,16 @@ class SourceSetup {
       if (consent.dry_run != request_.consent.dry_run || !maintain(queue)) return false;
     }
     if (!bridged) return is_new;
-    if (queue.installed_revision != 0) return add_source(name_of(queue), consent) || is_new;
-    // A second queue of the same preset gets its kind only when it is installed.
+    if (!is_new) return add_source(name_of(queue), consent);
+    // The objects may have moved. A second queue of a preset gets its kind when it is installed.
     const std::vector<presets::Queue> now = queue.preset.declared
                                                 ? presets::detect_queues(queue_)
                                                 : presets::detect_queues(queue_, queue.preset);
     const auto same = std::ranges::find_if(now, [&](const presets::Queue& each) {
       return each.table_oid == queue.table_oid && each.preset.name == queue.preset.name;
     });
-    return add_source(name_of(same == now.end() ? queue : *same), consent) || is_new;
+    add_source(name_of(same == now.end() ? queue : *same), consent);
+    return true;
   }
 
   SourceName own_source() {

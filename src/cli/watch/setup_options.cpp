@@ -43,7 +43,7 @@ void add_setup_options(CLI::App& app, SetupOptions& into) {
   add_dsn_option(app, request.database.dsn);
   app.add_flag("--wait", into.wait, "wait for a database or queue that does not exist yet");
   presets::add_queue_options(app, request.queue);
-  presets::add_lock_limit(app, request.queue.locks);
+  presets::add_lock_limits(app, request.queue.locks);
   add_consent_options(app, request.consent);
   CLI::Option* const view =
       app.add_option("--view", request.view, "source view of a custom queue; needs --kind")
@@ -60,7 +60,7 @@ void group_advanced_options(CLI::App& app) {
   const std::set<std::string> first_day = {
       "URL",       "--help",       "--dsn",         "--wait",       "--yes",
       "--dry-run", "--max-deaths", "--max-runtime", "--no-trigger", "--trigger",
-      "--metrics", "--notify",     "--max-wait",    "--no-watcher"};
+      "--metrics", "--notify",     "--max-wait",    "--no-watcher", "--report-only"};
   for (CLI::Option* const option : app.get_options()) {
     if (option->get_group() == app.option_defaults()->get_group() &&
         !first_day.contains(option->get_name()))

@@ -9,18 +9,28 @@
 
 namespace ql3::cli::watch {
 
+namespace {
+
+bool needs_update(Connection& queue, const SetupRequest& request, const SourceName& source) {
+  return source.revision < shared_revision || source.is_damaged ||
+         (request.queue.objects == "own-schema" && would_move(queue, source));
+}
+
+}  // namespace
+
 void upgrade_shared_objects(const SetupRequest& request) {
   Connection queue(connection_to(request.database));
   std::vector<std::string> obstacles;
   std::set<std::string> schemas;
   for (const SourceName& source : registered_sources(queue, &obstacles)) {
-    const bool is_outdated = source.revision < shared_revision;
-    if ((!is_outdated && !source.is_damaged) || !schemas.insert(source.schema).second) continue;
+    if (!needs_update(queue, request, source) || !schemas.insert(source.schema).second) continue;
     const std::string problem = fmt::format(
         "the tables of \"ql3 watch\" in schema {} {}", source.schema,
-        source.is_damaged    ? "are incomplete"
-        : source.is_shared() ? "are too old to be safe for pg_dump and logical replication"
-                             : "are too old to share results and logs between hosts");
+        source.is_damaged                    ? "are incomplete"
+        : source.revision >= shared_revision ? "have no schema of their own"
+        : source.revision == 3 ? "are too old to record whether a job was requeued or failed"
+        : source.is_shared()   ? "are too old to be safe for pg_dump and logical replication"
+                               : "are too old to share results and logs between hosts");
     const std::string publication = publication_of_new_tables(queue, source);
     if (!publication.empty() && !request.allow_published) {
       log::warn(
@@ -40,14 +50,14 @@ void upgrade_shared_objects(const SetupRequest& request) {
 }
 
 bool require_current_shared_objects(SetupRequest request, const std::vector<SourceName>& sources) {
-  const auto is_outdated = [](const SourceName& each) {
-    return !each.schema.empty() && (each.revision < shared_revision || each.is_damaged);
+  Connection queue(connection_to(request.database));
+  const auto is_outdated = [&](const SourceName& each) {
+    return !each.schema.empty() && needs_update(queue, request, each);
   };
   if (std::ranges::none_of(sources, is_outdated)) return true;
   if (!agreed(request.consent, "update the tables ql3_watch_*")) return false;
   request.consent.yes = true;
   upgrade_shared_objects(request);
-  Connection queue(connection_to(request.database));
   return std::ranges::none_of(registered_sources(queue), is_outdated);
 }
 

@@ -34,7 +34,7 @@ def check_end(site, can_fail):
                   "the job is left for the operator at its second overrun")
 
 
-@scenario(ci=["laravel", "procrastinate"])
+@scenario(ci=["laravel", "procrastinate"], no_watcher=True)
 def job_always_hangs(site):
     zone = ()
     if site.source.name == "delayed_job_no_trigger":

@@ -63,7 +63,7 @@ def only_worker_dies(site):
     victim = site.hold("victim", "lost")
     victim.kill()
     site.await_state("lost", "waiting")
-    site.has(site.ql3("explain", site.kind, site.ids["lost"]), f"recovered by ql3 run on {site.incarnation(victim, 'host')}, PID {victim.pid}",
+    site.has(site.ql3("explain", site.kind, site.ids["lost"]), f"checked by ql3 run on {site.incarnation(victim, 'host')}, PID {victim.pid}",
              "its own wrapper requeues the job, and ql3 explain says so")
 
     survivor = site.hold("survivor", "lost", options=("--no-freeze", "--lease", "6s"))
@@ -273,9 +273,9 @@ def server_is_full(site):
 
 @scenario(alone, in_a_table, no_watcher=True, extended=True)
 def doctor_asks_for_a_watcher(site):
-    site.set_up("--max-runtime", "1h")
-    site.has(findings(site)["no_watcher"]["text"], "--max-runtime", "a stored option needs a watcher")
-    site.ql3("setup", "--yes", "--kind", "tasks", "--max-runtime", "off")
+    site.set_up("--max-runtime", "1h", "--restart-stalled", "1h")
+    site.has(findings(site)["no_watcher"]["text"], "--restart-stalled", "a stored option needs a watcher")
+    site.ql3("setup", "--yes", "--kind", "tasks", "--restart-stalled", "off")
     site.same(findings(site), {}, "doctor's remedy works")
 
     old = site.hold("old", "lost", program=build_cli("7d762092"))
@@ -309,8 +309,12 @@ def scheduled_command(site):
         """A wrapper gets no turn within a second of the last one."""
         until(lambda: site.db.value(f"SELECT taken_at < now() - interval '1.1 s' FROM {site.own('witness_turns')}"), "a free turn")
         return run(*command)
-    crashed = run_as_witness("false")
-    site.same([crashed.wait(DEADLINE), "staying" in crashed.output()], [1, False], "a wrapper does not stay after a failure")
+    crashed = run_as_witness("sh", "-c", "exit 126")
+    site.same([crashed.wait(DEADLINE), "staying" in crashed.output()], [126, False], "a wrapper does not stay after a crash")
+    site.add("own")
+    busy = run_as_witness("sh", "-c", 'psql -Xc "$0"; exit 3', "UPDATE tasks SET status = 'running' WHERE name = 'own'")
+    site.same([busy.wait(DEADLINE), "staying" in busy.output()], [3, False], "nor after a failure in a job")
+    site.db.rows("DELETE FROM tasks WHERE id = %s", site.ids.pop("own"))
     stopped = run_as_witness("true")
     stopped.expect("staying")
     stopped.terminate()
@@ -318,8 +322,8 @@ def scheduled_command(site):
 
     deadline = time.monotonic() + 90
     while site.state("lost") == "running" and time.monotonic() < deadline:
-        run_as_witness("true").wait(DEADLINE)
-    site.same(site.state("lost"), "waiting", "a run that ends at once recovers its predecessor")
+        run_as_witness("sh", "-c", "exit 3").wait(DEADLINE)
+    site.same(site.state("lost"), "waiting", "a run that is locked out recovers its predecessor")
     last = run_as_witness("true")
     site.same([last.wait(DEADLINE), "staying" in last.output()], [0, False], "the next one has no reason to stay")
 

@@ -3,6 +3,7 @@
 import functools
 import itertools
 import json
+import re
 import signal
 import subprocess
 import threading
@@ -91,6 +92,7 @@ class Site(QueueDatabase):
         super().__init__(server, database or f"site_{next(numbers)}", template=template or server.template(source))
         self.source, self.mode, self.kind = source, mode, source.kind
         self.checks, self.ids = [], {}
+        self.printed = None  # the options of ql3 run in the command that ql3 setup has printed
         self.outcome = Outcome(self)
         self.admin, self.db = self.connect("postgres"), self.connect()
         if mode == "supervise":
@@ -131,7 +133,8 @@ class Site(QueueDatabase):
 
     def set_up(self, *options):
         """Leaves the queue to the wrappers, and starts none."""
-        self.ql3("setup", "--yes", *(() if self.is_attached() else self.source.watch_options), *options)
+        said = self.ql3("setup", "--yes", *(() if self.is_attached() else self.source.watch_options), *options)
+        [self.printed] = [found.split() for found in re.findall(r"ql3 run (--.*) --", said)]
         self.supervisor = Wrappers(self)
         self.outcome.supervisors.append(self.supervisor)
         return self.supervisor
@@ -169,9 +172,17 @@ class Site(QueueDatabase):
     # Workers
 
     def work(self, name, *options, slots=1, host=None, program=PROGRAM, tags_url=True, **environment):
-        """Starts a worker under "ql3 run OPTIONS" (default: --no-freeze), or unwrapped with program=None. Names must be unique."""
+        """Starts a worker under "ql3 run OPTIONS" or unwrapped with program=None. Names must be unique.
+
+        The default is the command that ql3 setup has printed, or else --no-freeze.
+        """
         command = self.source.worker(slots)
-        if program:
+        if program and self.printed and tags_url and not options:
+            if "SPRING_DATASOURCE_URL" in self.printed:
+                environment["SPRING_DATASOURCE_URL"] = self.environment["DATABASE_URL"]
+                command = ["sh", "-c", 'DATABASE_URL=$SPRING_DATASOURCE_URL exec "$@"', "sh", *command]
+            command = [program, "run", *self.printed, "--", *command]
+        elif program:
             tagging = ("--tag-url", "DATABASE_URL") if self.source.needs_tag_url and tags_url else ()
             command = [program, "run", *(options or ("--no-freeze",)), *tagging, "--", *command]
         if host:

@@ -207,7 +207,9 @@ SOURCES = (
         "pgqueuer", "pgqueuer",
         find="SELECT id FROM pgqueuer WHERE payload = convert_to(%(name)s, 'UTF8')",
         state="""SELECT CASE WHEN status = 'picked' THEN 'running' WHEN queue_manager_id IS NOT NULL THEN 'still owned'
-                             WHEN status = 'queued' THEN 'waiting' ELSE status::text END FROM pgqueuer WHERE id = %(id)s""",
+                             WHEN status = 'queued' THEN 'waiting'
+                             ELSE (SELECT status::text FROM pgqueuer_log WHERE job_id = %(id)s ORDER BY id DESC LIMIT 1) END
+                   FROM pgqueuer WHERE id = %(id)s""",
         job_type="hold", needs_tag_url=True),
     Table(
         "tasks", "tasks",

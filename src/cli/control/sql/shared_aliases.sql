@@ -2,6 +2,8 @@
 DROP VIEW IF EXISTS @schema@.ql3_watch_audit;
 DROP FUNCTION IF EXISTS @schema@.ql3_watch_guard(), @schema@.ql3_watch_digest(record),
                         @schema@.ql3_watch_log(text, jsonb[], jsonb);
+-- Tables that have just moved get their triggers again.
+DROP FUNCTION IF EXISTS @schema@.ql3_watch_replicated() CASCADE;
 CREATE OR REPLACE VIEW @schema@.ql3_watch_sources AS TABLE @home@.ql3_watch_sources;
 CREATE OR REPLACE VIEW @schema@.ql3_watch_holds AS TABLE @home@.ql3_watch_holds;
 CREATE OR REPLACE VIEW @schema@.ql3_watch_sightings AS SELECT *, ctid FROM @home@.ql3_watch_sightings;

@@ -18,6 +18,9 @@ BEGIN
     UNION ALL
     SELECT oid, 'FUNCTION ' || oid::regprocedure, proowner, coalesce(proacl, acldefault('f', proowner))
       FROM pg_proc WHERE pronamespace = ANY (schemas) AND proname ~ '^ql3_watch_(apply|digest|guard|log|replicated)$'
+       -- Another role's overload must not keep the objects from leaving the queue's schema.
+       AND (pg_get_userbyid(proowner) = current_user
+            OR pronamespace = (SELECT oid FROM pg_namespace WHERE nspname = @home_name@))
     UNION ALL
     SELECT oid, 'SCHEMA ' || oid::regnamespace, nspowner, nspacl FROM pg_namespace
      WHERE nspname = @home_name@ AND nspname <> @schema_name@

@@ -23,7 +23,7 @@ CREATE OR REPLACE FUNCTION ql3_home.waiting_queries(
   OUT search_path text, OUT waiting text, OUT hidden_pause text, OUT hidden_limits text)
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  search_path := @search_path_text@;
+  search_path := @waiting_path@;
   waiting := $inspect$@inspect:waiting@$inspect$;
   hidden_pause := $inspect$@inspect:hidden_pause@$inspect$;
   hidden_limits := $inspect$SELECT pg_catalog.array_agg(name) FROM (@inspect:hidden_limits@) AS l (name)$inspect$;

@@ -60,6 +60,7 @@ CREATE OR REPLACE FUNCTION ql3_home.update_row(ql3_id text, ql3_keys text[], ql3
 RETURNS boolean LANGUAGE plpgsql SET search_path = @search_path@ AS $$
 #variable_conflict use_column
 DECLARE
+  ql3_path constant pg_catalog.text := ql3_home.enter_owner_path();
   job record;
   ql3_is_running boolean;
 BEGIN

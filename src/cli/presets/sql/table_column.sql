@@ -13,7 +13,8 @@ CREATE OR REPLACE FUNCTION ql3_home.key_size() RETURNS integer
 LANGUAGE sql IMMUTABLE AS $$ SELECT @key_size@ $$;
 
 -- The running jobs. An ID of 64 hexadecimal digits may be a hash, from which the key cannot be read.
-CREATE FUNCTION ql3_home.job_rows(intact boolean)
+-- With ql3_tags, it leaves out most jobs that name none of them.
+CREATE FUNCTION ql3_home.job_rows(intact boolean, ql3_tags text[] DEFAULT NULL)
 RETURNS TABLE (id ql3_queue.id_type, keys text[], worker_name text, lost_at timestamptz, started_at timestamptz)
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp SET enable_seqscan = on SET enable_bitmapscan = on SET jit = off AS $$
@@ -27,7 +28,13 @@ BEGIN
   IF NOT @key_is_id@ AND EXISTS (SELECT FROM unnest(ql3_ids) AS wanted WHERE wanted ~ '^[0-9a-f]{64}$') THEN
     ql3_ids := NULL;
   END IF;
-  IF ql3_ids IS NOT NULL THEN
+  IF ql3_tags IS NOT NULL THEN
+    OPEN ql3_rows FOR SELECT @key_columns@, @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
+                        FROM ql3_queue.jobs AS j
+                       WHERE @running:j@
+                         AND (substr((@worker_name@) COLLATE "C", strpos((@worker_name@) COLLATE "C", 'ql3:'), 20) = ANY (ql3_tags)
+                              OR (@worker_name@) COLLATE "C" LIKE '%ql3:%ql3:%');
+  ELSIF ql3_ids IS NOT NULL THEN
     ql3_keys := ARRAY(SELECT ql3_home.keys_of(wanted) FROM unnest(ql3_ids) AS wanted);
     OPEN ql3_rows FOR SELECT @key_columns@, @worker_name@ AS ql3_worker, @start_time@ AS ql3_started
                         FROM ql3_queue.jobs AS j WHERE @running:j@ AND @is_among_wanted@;
@@ -97,4 +104,24 @@ DECLARE
 BEGIN
   SELECT xmin INTO ql3_xmin FROM ql3_queue.jobs WHERE @is_wanted_row@;
   RETURN ql3_xmin;
+END $$;
+
+-- The worker and the start in the row of a job that is not running.
+CREATE OR REPLACE FUNCTION ql3_home.resting_row(
+  job_id text, ql3_keys text[], OUT ql3_worker text, OUT ql3_started timestamptz, OUT ql3_xmin xid)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  ql3_id constant ql3_queue.id_type := job_id;
+BEGIN
+  SELECT @worker_name@, @start_time@, xmin INTO ql3_worker, ql3_started, ql3_xmin
+    FROM ql3_queue.jobs AS j WHERE @is_wanted_row@ AND (@running:j@) IS NOT TRUE;
+END $$;
+
+-- The plan by which the running jobs are read.
+CREATE OR REPLACE FUNCTION ql3_home.running_plan(ql3_may_scan boolean) RETURNS SETOF text
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET enable_seqscan = on SET jit = off AS $$
+BEGIN
+  PERFORM set_config('enable_seqscan', ql3_may_scan::text, true);
+  RETURN QUERY EXECUTE $scan$EXPLAIN SELECT @worker_name@ FROM ql3_queue.jobs AS j WHERE @running:j@$scan$;
 END $$;

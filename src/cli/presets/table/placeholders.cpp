@@ -204,10 +204,11 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
   key_names.reserve(table.key.size());
   for (const TableColumn& column : table.key) key_names.push_back(column.name);
   std::string search_path = "pg_catalog, ";
-  std::string search_path_text = search_path;
+  std::string waiting_path = search_path;
   for (const std::string& schema : table.search_path) {
     search_path += sql_identifier(schema) + ", ";
-    search_path_text += double_quoted(schema) + ", ";
+    // A preset's own condition needs no schema in which another role could overload it.
+    if (!options.waiting.empty()) waiting_path += double_quoted(schema) + ", ";
   }
 
   ScriptValues values = {
@@ -221,7 +222,7 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
       // In the planner's units. Without an index for the ID, each job's lookup repeats the scan.
       {"scan_cost_max", key.is_indexed_id() ? "2000" : "200"},
       {"search_path", search_path + "pg_temp"},
-      {"search_path_text", sql_literal(search_path_text + "pg_temp")},
+      {"waiting_path", sql_literal(waiting_path + "pg_temp")},
       {"queue_origin", fmt::format("md5({})", sql_literal(queue_name_sql(options, "job.")))},
       {"ignored_columns", sql_literal(array_parameter(ignored_columns(options)))},
       {"requeue_columns",

@@ -122,6 +122,27 @@ TableOptions declared_options(const Preset& preset, const TableName& table) {
   return options;
 }
 
+std::string without_catalog_names(std::string text) {
+  constexpr std::string_view wrapper = "OPERATOR(";
+  constexpr std::string_view schema = "pg_catalog.";
+  for (auto at = text.find(wrapper); at != std::string::npos; at = text.find(wrapper, at)) {
+    text.erase(std::min(text.find(')', at), text.size()), 1).erase(at, wrapper.size());
+  }
+  for (auto at = text.find(schema); at != std::string::npos; at = text.find(schema, at)) {
+    text.erase(at, schema.size());
+  }
+  return text;
+}
+
+// Up to release 1.6.0, a preset declared its options without qualified functions and operators.
+void qualify_stored_options(const TableOptions& declared, TableOptions& stored) {
+  for (const auto option :
+       {&TableOptions::requeue, &TableOptions::fail, &TableOptions::then, &TableOptions::type}) {
+    if (stored.*option == without_catalog_names(declared.*option))
+      stored.*option = declared.*option;
+  }
+}
+
 void choose_table_form(const AttachRequest& request, const std::string& preset,
                        TableOptions& options) {
   if (request.form == Form::trigger && !request.table.worker.value_or("").empty()) {
@@ -203,6 +224,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
     preset = named.name;
     description.options = declared_options(named, table);
   }
+  qualify_stored_options(declared_options(queue.preset, table), description.options);
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
   description.options = merged_options(description.options, request.table);
   choose_table_form(request, preset, description.options);

@@ -1,0 +1,177 @@
+#include "cli/findings/installation.hpp"
+
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/control/registration.hpp"
+#include "cli/presets/placement.hpp"
+#include "cli/presets/quoting.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+constexpr const char* blocked_triggers_query =
+#include "cli/findings/sql/blocked_triggers.sql.inc"
+    ;
+
+// A cost of 2000 is that of about 100,000 narrow rows. Citus shows the plan of one shard.
+// CONCURRENTLY does not work for a partitioned table, so this lists its partitions.
+constexpr const char* unindexed_tables_query = R"sql(
+SELECT oid::regclass::text AS name, quote_ident((@key_names@)[1]) AS key FROM pg_class
+ WHERE oid IN (SELECT '@table@'::regclass UNION SELECT relid FROM pg_partition_tree('@table@'))
+   AND relkind = 'r'
+   AND (SELECT sum(substring(line FROM 'Seq Scan on .*[.][.]([0-9.]+) rows')::float8)
+               * coalesce(max(substring(line FROM 'Task Count: ([0-9]+)')::integer), 1)
+          FROM @home@.@prefix@_running_plan(true) AS line) > 2000
+   AND EXISTS (SELECT FROM @home@.@prefix@_running_plan(false) AS line
+                WHERE strpos(line, 'Seq Scan on ' || CASE
+                        WHEN relispartition AND @home@.@prefix@_is_local()
+                        THEN quote_ident(relname) || ' ' ELSE '' END) > 0)
+ ORDER BY 1)sql";
+
+// The source lists such jobs only if the table is cheap to scan. The first argument of the trigger
+// is the time of the setup, which has recorded all jobs that were running.
+constexpr const char* unrecorded_jobs_query = R"(
+SELECT count(*) AS jobs, min(@home@.@prefix@_id_of(j.*)::text) AS id FROM @table@ AS j
+ WHERE (SELECT pg_sequence_last_value('@home@.@prefix@_missed_at')
+               > 1e6 * substring(encode(tgargs, 'escape') FROM '^[0-9.]+')::numeric
+          FROM pg_trigger WHERE tgrelid = '@table@'::regclass AND tgname = 'ql3_taken')
+   AND NOT @home@.@prefix@_may_scan() AND @running:j@
+   AND NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = @home@.@prefix@_id_of(j.*)))";
+
+constexpr const char* schema_names_query =
+    "SELECT name, quote_ident(name), quote_ident({1}), quote_ident(('ql3_watch_' || name)::name)"
+    " FROM (SELECT ({0})[1]) AS given (name)";
+
+void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& queue,
+                          std::vector<Finding>& found) {
+  // These schemas were on the path in earlier releases, and stay there.
+  std::vector<std::string> searched;
+  if (queue.settings.table) searched = queue.settings.table->search_path;
+  if (queue.preset.name == "procrastinate") searched = {queue.schema};
+  for (const nlohmann::json& row :
+       reader.rows(queue, blocked_triggers_query,
+                   {{"searched", presets::sql_literal(array_parameter(searched))}})) {
+    found.push_back(warning(
+        "trigger_path",
+        fmt::format(
+            R"(trigger "{}" may fail every requeue: it names "{}" without the schema "{}", )"
+            "which ql3 does not search because another role can create objects there",
+            inspect::text_of(row, "trigger"), inspect::text_of(row, "object"),
+            inspect::text_of(row, "schema")),
+        "qualify that name, give the trigger's function a SET search_path clause, or revoke the "
+        "other roles' CREATE on the schema"));
+  }
+}
+
+void add_missing_index(inspect::QueueReader& reader, const presets::Queue& queue,
+                       const std::string& running, std::vector<Finding>& found) {
+  std::string statements;
+  for (const nlohmann::json& row : reader.rows(queue, unindexed_tables_query)) {
+    statements += fmt::format(" CREATE INDEX CONCURRENTLY ON {} ({}) WHERE {};",
+                              inspect::text_of(row, "name"), inspect::text_of(row, "key"), running);
+  }
+  if (statements.empty()) return;
+  found.push_back(warning("table_scanned",
+                          "each check reads the whole table, which has no index for --running",
+                          "run:" + statements));
+}
+
+void add_unrecorded_jobs(inspect::QueueReader& reader, const presets::Queue& queue,
+                         std::vector<Finding>& found) {
+  const nlohmann::json row = reader.rows(queue, unrecorded_jobs_query).at(0);
+  const std::int64_t jobs = inspect::number_of(row, "jobs").value_or(0);
+  if (jobs == 0) return;
+  found.push_back(failure(
+      "take_unrecorded",
+      fmt::format(
+          "ql3 could not record the worker of {}, such as job {}, and would not notice its death",
+          oncall::counted(jobs, "running job"), inspect::text_of(row, "id")),
+      "let such jobs finish, or have them listed as unknown with " +
+          presets::repair_command(queue)));
+}
+
+// Gathers one remedy for all schemas, because a part of it would leave the hole open.
+class OpenSchemas {
+ public:
+  explicit OpenSchemas(Connection& connection) : connection_(connection) {}
+
+  // `schema` is quoted. `own_schema` is where its objects belong, or empty for ql3_watch_*.
+  void check(const std::string& schema, const std::string& owner, const std::string& own_schema) {
+    const Result names = watch::query_pinned(
+        connection_,
+        fmt::format(schema_names_query, watch::name_parts(schema), presets::sql_literal(owner)));
+    const std::string name(names.text(0, 0));
+    const std::string login = presets::other_creator(connection_, name, owner);
+    if (login.empty()) return;
+    text_ = fmt::format(R"(role "{}" may create functions in schema "{}", )"
+                        R"(and could make ql3 run them as role "{}")",
+                        login, name, owner);
+    if (name == own_schema || name.starts_with("ql3_watch_")) {
+      granted_.emplace(names.text(0, 1));
+    } else {
+      creations_.insert(fmt::format(
+          "CREATE SCHEMA IF NOT EXISTS {} AUTHORIZATION {};",
+          own_schema.empty() ? names.text(0, 3) : std::string_view(own_schema), names.text(0, 2)));
+    }
+  }
+
+  std::vector<Finding> findings() const {
+    if (text_.empty()) return {};
+    std::string fix;
+    if (!granted_.empty()) {
+      fix = fmt::format("revoke the other roles' CREATE on {}, and drop their objects there",
+                        fmt::join(granted_, ", "));
+    }
+    if (!creations_.empty()) {
+      fix += fmt::format(
+          "{}have the database's owner run: {} then run ql3 setup --objects own-schema, and "
+          "restart any watcher",
+          fix.empty() ? "" : "; ", fmt::join(creations_, " "));
+    }
+    return {advisory(failure("shared_schema", text_, fix))};
+  }
+
+ private:
+  Connection& connection_;
+  std::string text_;
+  std::set<std::string> creations_;
+  std::set<std::string> granted_;  // ql3's own schemas
+};
+
+}  // namespace
+
+std::vector<Finding> examine_installation(inspect::QueueReader& reader,
+                                          const presets::Queue& queue) {
+  std::vector<Finding> found;
+  if (queue.installed_revision != queue.preset.revision) return found;
+  add_blocked_triggers(reader, queue, found);
+  if (queue.settings.table && queue.preset.form == presets::Form::column) {
+    add_missing_index(reader, queue, queue.settings.table->options.running, found);
+  } else if (queue.settings.table) {
+    add_unrecorded_jobs(reader, queue, found);
+  }
+  for (Finding& finding : found) finding.kind = queue.settings.kind;
+  return found;
+}
+
+std::vector<Finding> examine_schemas(inspect::QueueReader& reader) {
+  OpenSchemas schemas(reader.connection());
+  for (const presets::Queue& queue : reader.queues()) {
+    if (queue.installed_revision == 0 || queue.owner.empty()) continue;
+    schemas.check(presets::sql_identifier(queue.home()), queue.owner,
+                  presets::own_schema_of(queue.settings.kind));
+  }
+  std::set<std::string> seen;
+  for (const watch::SourceName& source : watch::registered_sources(reader.connection())) {
+    if (seen.insert(source.schema).second) schemas.check(source.schema, source.owner, {});
+  }
+  return schemas.findings();
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,20 @@
+// What endangers a queue although ql3's objects are intact. ql3 doctor and ql3 setup report it.
+#pragma once
+
+#include <vector>
+
+#include "cli/findings/finding.hpp"
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::findings {
+
+// Both throw StoreError.
+
+// Triggers that would fail a requeue, a missing index, and jobs whose take was not recorded.
+std::vector<Finding> examine_installation(inspect::QueueReader& reader,
+                                          const presets::Queue& queue);
+
+// Whether another login can create objects beside ql3's, and so gain their owner's privileges.
+std::vector<Finding> examine_schemas(inspect::QueueReader& reader);
+
+}  // namespace ql3::cli::findings
