@@ -97,7 +97,9 @@ SELECT ql3_dispatch_acknowledge(id('twice'), 'seen'), ql3_dispatch_acknowledge(i
 SELECT * FROM listed;
 SELECT settle('twice', 2, 'succeeded');
 SELECT * FROM listed;
+SELECT rule FROM ql3_verify() WHERE detail LIKE 'ends / twice:%';
 SELECT ql3_dispatch_acknowledge(id('twice', 2), 'refunded');
+SELECT rule FROM ql3_verify() WHERE detail LIKE 'ends / twice:%';
 SELECT * FROM listed;
 SELECT claim('twice', 3), free('twice');
 SELECT reason, after FROM audit WHERE action = 'acknowledge_conflict' AND id IN (id('twice')::text, id('twice', 2)::text) ORDER BY event_id;

@@ -109,6 +109,7 @@ SELECT settle('dunno', 26, 'unknown'), settle('dunno2', 27, 'unknown'), ql3_disp
 SELECT item, permitted FROM ql3.dispatch_candidates WHERE item LIKE 'dunno%' ORDER BY item;
 SELECT verdict, split_part(detail, ';', 1) FROM ql3_dispatch_claim('j', 'dunno', 'act', '{"candidate": "b"}', 'w', tok(28));
 SELECT text ~ 'the outcome is unknown' FROM ql3_explain('dispatch', attempt('dunno')) WHERE topic = 'dispatch';
+UPDATE ql3.dispatches SET observe_at = observe_at - interval '5 min' WHERE item LIKE 'dunno%';
 SELECT take(128);
 SELECT conclude('dunno2', 128, 1, 'not_sent'), look('dunno2'), conclude('dunno', 128, 1, 'unknown'), look('dunno');
 SELECT verdict, split_part(detail, ';', 1) FROM ql3_dispatch_claim('j', 'dunno', 'act', '{"candidate": "b"}', 'w', tok(28));

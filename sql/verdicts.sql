@@ -11,6 +11,7 @@ BEGIN
   IF fault = 'sleep' THEN PERFORM pg_sleep(60); END IF;
   IF fault = 'defer' THEN INSERT INTO t_verdicts.events VALUES (job); END IF;
   IF fault = 'immediate' THEN SET CONSTRAINTS ALL IMMEDIATE; END IF;
+  IF fault = 'wait' THEN PERFORM set_config('ql3_transition.outcome', 'waiting', true); RETURN false; END IF;
   RETURN fault IS DISTINCT FROM 'decline';
 END $$;
 SELECT FROM ql3_attach_source('verdicts', 'lost', 'requeue'::regproc, max_failures => 3);
@@ -141,6 +142,21 @@ SELECT FROM add('odd host', 'unknown', next_owner => 'no host''s name');
 TABLE batch;
 SELECT id, owner, failure_count FROM jobs JOIN control USING (id) ORDER BY id;
 SELECT id FROM ql3_claim('B:1', kinds => '{verdicts}');
+DELETE FROM jobs;
+
+-- A transition can ask its job to wait, which is no failure. That does not extend to the next job that it declines.
+SELECT FROM list('1 waits', '2 declines');
+UPDATE jobs SET memo = CASE id WHEN '1 waits' THEN 'wait' ELSE 'decline' END;
+SELECT claim();
+SELECT FROM held, add(id, 'not_running');
+TABLE batch ORDER BY id;
+TABLE past;
+DELETE FROM jobs WHERE id = '2 declines';
+SELECT claim();
+SELECT ql3_conclude('verdicts', id, 'A', token, version, 'not_running', '{}') FROM held;
+TABLE past;
+SELECT next_claim_at - judged_at FROM run_recovery_controls JOIN judgements USING (kind, id) WHERE id = '1 waits';
+SELECT state FROM ql3_jobs('verdicts');
 DELETE FROM jobs;
 
 -- The claim also ends if the transition cannot run at all.

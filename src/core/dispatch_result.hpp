@@ -27,7 +27,16 @@ constexpr std::string_view storable_json_result(std::string_view detail) noexcep
 // Begins the detail of an unknown outcome whose action may still be running. The views
 // dispatch_attempts and dispatches_open have the same text.
 inline constexpr std::string_view interrupted_mark = "ql3:interrupted";
-// The outcome that asks for the mark. An extension before 1.6.0 rejects it.
+// Follows it, between a program and its PID, if ql3 dispatch has left that program running. No
+// time limit applies to such an action. Version 1.6.0 stores the same text.
+inline constexpr std::string_view left_running_mark = " still runs as process ";
+
+constexpr bool was_left_running(std::string_view detail) noexcept {
+  return detail.starts_with(interrupted_mark) &&
+         detail.find(left_running_mark) != std::string_view::npos;
+}
+
+// The outcome that asks for interrupted_mark. An extension before 1.6.0 rejects it.
 inline constexpr std::string_view interrupted_word = "interrupted";
 
 }  // namespace ql3

@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 8d38470812304ccd
+-- Scripts: 4158db86a9521f2f
 
 CREATE SCHEMA ql3;
 
@@ -301,7 +301,17 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
                          nullif(t.judged_outcome, 'unknown'), 'unknown') AS told,
            coalesce(t.writer_outcome IN ('failed', 'unknown'), false) AND t.judged_outcome IS DISTINCT FROM 'succeeded'
              AND t.override_outcome IS DISTINCT FROM 'succeeded' AS releasable
-      FROM ql3.dispatch_tombstones AS t LIMIT 100000)
+      FROM ql3.dispatch_tombstones AS t LIMIT 100000),
+  -- The attempts that dispatches_open lists if their item has another, unless their present outcomes are acknowledged.
+  unacknowledged AS MATERIALIZED (
+    SELECT r.attempt
+      FROM (SELECT attempt, attempt_no, state, disagrees, writer_outcome, judged_outcome, override_outcome FROM attempts
+            UNION ALL
+            SELECT attempt, attempt_no, state, disagrees, writer_outcome, judged_outcome, override_outcome FROM tombstones) AS r
+     WHERE (r.attempt_no > 1 OR r.disagrees OR r.state IN ('claimed', 'unknown')) AND NOT EXISTS (
+             SELECT FROM ql3.audit_events AS e
+              WHERE e.kind = 'dispatch' AND e.id = r.attempt::text AND e.action = 'acknowledge_conflict'
+                AND e.after = jsonb_build_object('caller', r.writer_outcome, 'probe', r.judged_outcome, 'operator', r.override_outcome)))
 
   -- Recovery.
   SELECT 'control_state', c.kind, c.id, format('state %s is inconsistent with its owner, token, times or mark', c.state)
@@ -375,7 +385,8 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
     FROM attempts AS a WHERE (a.state = 'claimed') = (a.concluded_at IS NOT NULL)
   UNION ALL
   SELECT 'two_unreleased', 'dispatch', min(a.attempt::text), format('%s: %s unreleased attempts exist for the item', a.request_uid || ' / ' || a.item, count(*))
-    FROM attempts AS a WHERE a.state <> 'released' GROUP BY a.request_uid, a.item HAVING count(*) > 1
+    FROM attempts AS a WHERE a.state <> 'released' GROUP BY a.request_uid, a.item
+  HAVING count(*) > 1 AND (max(a.attempt_no) = 1 OR array_agg(a.attempt) && ARRAY(TABLE unacknowledged))
   UNION ALL
   SELECT 'permit_without_claim', 'dispatch', a.attempt::text, format('%s: permitted, but it has no action or no permit time', a.name)
     FROM attempts AS a WHERE a.permitted <> (a.permitted_at IS NOT NULL) OR (a.permitted AND a.action IS NULL)
@@ -434,9 +445,11 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
       ON t.item_digest = sha256(int8send(octet_length(a.request_uid)) || convert_to(a.request_uid, getdatabaseencoding())
                                 || int8send(octet_length(a.item)) || convert_to(a.item, getdatabaseencoding()))
    WHERE a.attempt_no > 1 AND a.state <> 'released' AND t.state <> 'released'
+     AND ARRAY[a.attempt, CASE WHEN t.disagrees THEN t.attempt END] && ARRAY(TABLE unacknowledged)
   UNION ALL
   SELECT 'tombstone_twice', 'dispatch', min(t.attempt::text), format('%s pruned attempts exist for one item', count(*))
-    FROM tombstones AS t WHERE t.state <> 'released' GROUP BY t.request_digest, t.item_digest HAVING count(*) > 1
+    FROM tombstones AS t WHERE t.state <> 'released' GROUP BY t.request_digest, t.item_digest
+  HAVING count(*) > 1 AND (max(t.attempt_no) = 1 OR array_agg(t.attempt) && ARRAY(TABLE unacknowledged))
   UNION ALL
   SELECT 'tombstone_and_attempt', 'dispatch', t.attempt::text, 'pruned, but still present'
     FROM tombstones AS t WHERE EXISTS (SELECT FROM ql3.dispatches AS d WHERE d.attempt = t.attempt)
@@ -567,7 +580,7 @@ CREATE FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, ver
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_conclude';
 
-COMMENT ON FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, version bigint, verdict text, evidence jsonb) IS 'Calls the source''s transition for the claimed incident and ends the claim, in one transaction. Returns concluded, fenced, or stale if the incident has ended or the transition declined. If the transition raises an error, nothing changes.';
+COMMENT ON FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, version bigint, verdict text, evidence jsonb) IS 'Calls the source''s transition for the claimed incident and ends the claim, in one transaction. Returns concluded, fenced, or stale if the incident has ended, the transition declined, or a verdict on a dispatch must wait for its check_at. If the transition raises an error, nothing changes.';
 
 CREATE FUNCTION ql3.ql3_conclude_page(owner text, token uuid, kinds text[], ids text[], versions bigint[], verdicts text[], evidences jsonb[] DEFAULT NULL::jsonb[]) RETURNS SETOF ql3.target_result
     LANGUAGE c COST 10000 ROWS 16
@@ -644,7 +657,7 @@ CREATE FUNCTION ql3.ql3_dispatch_record(request_uid text, item text, action text
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_dispatch_record';
 
-COMMENT ON FUNCTION ql3.ql3_dispatch_record(request_uid text, item text, action text, arguments jsonb, outcome text, reason text) IS 'Records an action that was found in the external system but has no attempt. Returns recorded, or concluded if the item has one. After a promotion or restore, or during a manual halt, a success also releases an attempt that its caller reported and that is failed or not_sent.';
+COMMENT ON FUNCTION ql3.ql3_dispatch_record(request_uid text, item text, action text, arguments jsonb, outcome text, reason text) IS 'Records an action that was found in the external system but has no attempt. Returns recorded, or concluded if the item has one. After a promotion or restore, or during a manual halt, a success also replaces a failed or not_sent attempt that its caller reported. The item stays closed, as succeeded.';
 
 CREATE FUNCTION ql3.ql3_dispatch_release(attempt uuid, reason text) RETURNS text
     LANGUAGE c
@@ -658,7 +671,7 @@ CREATE FUNCTION ql3.ql3_dispatch_settle(request_uid text, item text, writer text
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_dispatch_settle';
 
-COMMENT ON FUNCTION ql3.ql3_dispatch_settle(request_uid text, item text, writer text, token uuid, outcome text, detail text, permit uuid) IS 'Stores the caller''s outcome, however late: succeeded, failed, unknown (a probe may check it at once), interrupted (unknown, but probes and releases wait for observe_after) or not_sent (after a permit, only with its ID). Returns recorded, foreign, concluded or absent.';
+COMMENT ON FUNCTION ql3.ql3_dispatch_settle(request_uid text, item text, writer text, token uuid, outcome text, detail text, permit uuid) IS 'Stores the caller''s outcome, however late: succeeded, failed, unknown (for observe_after, a probe can record only a success), interrupted (unknown, but probes and releases wait for observe_after) or not_sent (after a permit, only with its ID). Returns recorded, foreign, concluded or absent.';
 
 CREATE FUNCTION ql3.ql3_explain(kind text, id text) RETURNS SETOF ql3.explanation
     LANGUAGE c STABLE COST 1000 ROWS 10
@@ -946,7 +959,7 @@ CREATE FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds t
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle_page';
 
-COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due, which counts as a failure. A retry, or an unknown that names another supervisor, counts none by itself.';
+COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due. An unknown that names another supervisor never counts a failure. A retry that names a supervisor counts one only when another claims the job.';
 
 CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sighting
     LANGUAGE c COST 1000 ROWS 100
@@ -1885,7 +1898,11 @@ CREATE VIEW ql3.dispatch_candidates AS
     d.writer,
     ((d.permit_digest IS NOT NULL) OR (d.writer_outcome IS NOT NULL)) AS permitted,
     ((NOT (l.system_identifier IS DISTINCT FROM live.system_identifier)) AND (NOT (l.timeline IS DISTINCT FROM live.timeline)) AND (NOT (l.database IS DISTINCT FROM live.database)) AND (NOT (l.installation IS DISTINCT FROM live.installation))) AS own_lineage,
-    (statement_timestamp() - (d.observe_at - ((d.observe_after)::double precision * '00:00:00.000001'::interval))) AS age
+    (statement_timestamp() -
+        CASE
+            WHEN ((d.writer_outcome = 'unknown'::text) AND (starts_with(d.detail, 'ql3:interrupted'::text) IS NOT TRUE)) THEN d.observe_at
+            ELSE (d.observe_at - ((d.observe_after)::double precision * '00:00:00.000001'::interval))
+        END) AS age
    FROM ((ql3.dispatches d
      JOIN ql3.dispatch_lineage l ON ((l.lineage = d.lineage)))
      CROSS JOIN ql3.ql3_live_lineage() live(system_identifier, timeline, database, installation))

@@ -7,6 +7,7 @@
  * its sender has long given up, and again, as often as DUPS says. Recovery may judge at any time and may lie. Any claim may
  * find the other attempt overdue. With RELEASE, a call may have no effect, and the operator releases instead of overriding.
  * A caller may then also be interrupted while its action goes on, and the operator may acknowledge a conflict.
+ * With SLOW, a request may take effect after its caller has timed out.
  */
 #ifndef DUPS
 #define DUPS 1
@@ -23,6 +24,7 @@ byte lock;                      /* of the item */
 byte calls;                     /* ghost: calls that took effect */
 byte asserted;                  /* ghost: tokens that the operator released */
 byte waits;                     /* tokens whose caller was interrupted less than observe_after ago */
+byte awaited;                   /* tokens whose caller timed out less than observe_after ago */
 byte trues;                     /* ghost: tokens whose permission was given */
 byte may_call;                  /* ghost: frames that hold a permission and have not given it up */
 byte called;                    /* ghost: tokens that called */
@@ -40,7 +42,7 @@ byte sent_claim, sent_permit, sent_not_sent, sent_good, sent_unknown;   /* messa
 #ifdef ALONE                    /* one promise at a time, to see that a mutant breaks this very one */
 bit ALONE;
 #else
-bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, known_outcome, probe_waits;
+bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, known_outcome, probe_waits, provider_has_time;
 #endif
 
 #define DEFINITE(f) ((f) != NONE && (f) != UNKNOWN)
@@ -97,6 +99,11 @@ bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, kn
 #define DUE(t) true
 #else
 #define DUE(t) (!(waits & BIT(t)))
+#endif
+#ifdef M_PROBE_OVERTAKES        /* any verdict counts as soon as the caller has stored unknown */
+#define CHECKABLE(t) DUE(t)
+#else
+#define CHECKABLE(t) (DUE(t) && !(awaited & BIT(t)))
 #endif
 
 /* What a claim would answer. The first that holds. */
@@ -206,6 +213,9 @@ claim:                          /* a lost answer, or a lost COMMIT, is a repeat 
      :: atomic { may_call = may_call & ~BIT(p) } goto no_effect
      :: goto interrupted
 #endif
+#ifdef SLOW
+     :: goto timed_out
+#endif
      :: atomic { may_call = may_call & ~BIT(p) } goto give_up     /* the answer was lost, or cut: given up for good */
      :: atomic { may_call = may_call & ~BIT(p) } goto over        /* killed */
      fi
@@ -237,6 +247,20 @@ interrupted:                    /* the action goes on in a thread or at the prov
   :: skip
   fi;
   atomic { may_call = may_call & ~BIT(p); waits = waits & ~BIT(t) }
+  goto over;
+#endif
+
+#ifdef SLOW
+timed_out:                      /* the provider may complete the request within observe_after of the report */
+  atomic { lock == 0 -> awaited = awaited | BIT(t); settle_outcome(t, UNKNOWN, ans); go = OPEN(t); printf("MSC: frame %d times out\n", p) }
+  if
+  :: atomic { calls++; called = called | BIT(t); printf("MSC: the request of frame %d takes effect\n", p);
+       /* Promise: an attempt that the report left open is not closed before the provider has had its time. */
+       assert(provider_has_time || !go || a[t].judged == NONE);
+       assert(one_call || calls <= 1) }
+  :: skip
+  fi;
+  atomic { may_call = may_call & ~BIT(p); awaited = awaited & ~BIT(t) }
   goto over;
 #endif
 
@@ -297,8 +321,11 @@ proctype Recovery() {
   do
   :: atomic { select (t : 1 .. 2);
        if
-       :: lock == 0 && OPEN(t) && DUE(t) -> judge(t, UNKNOWN)
-       :: lock == 0 && OPEN(t) && DUE(t) -> judge(t, FAILED)
+       :: lock == 0 && OPEN(t) && CHECKABLE(t) -> judge(t, UNKNOWN)
+       :: lock == 0 && OPEN(t) && CHECKABLE(t) -> judge(t, FAILED)
+#ifdef SLOW
+       :: lock == 0 && OPEN(t) && DUE(t) && (called & BIT(t)) -> judge(t, SUCCEEDED)
+#endif
        :: lock == 0 && OPEN(t) && JUDGED_NOT_SENT(t) -> judge(t, NOT_SENT)
        :: else
        fi; t = 0 }

@@ -4,6 +4,7 @@ CREATE TABLE oracle.attempt (
   n bigserial PRIMARY KEY, item text, token uuid, writer text, action text, args jsonb, permit uuid,
   released boolean NOT NULL DEFAULT false, contradicted boolean NOT NULL DEFAULT false, overdue boolean NOT NULL DEFAULT false,
   interrupted boolean NOT NULL DEFAULT false, earlier boolean NOT NULL DEFAULT false,  -- earlier: claimed before a promotion
+  awaited boolean NOT NULL DEFAULT false,  -- its caller's first report was less than observe_after ago
   acknowledged text, w text, j text, o text);
 CREATE TABLE oracle.halts (halt text);
 
@@ -82,7 +83,7 @@ BEGIN
   IF mine.released AND word = 'unknown' THEN RETURN 'concluded'; END IF;
   UPDATE oracle.attempt SET w = word WHERE n = mine.n;
   -- An unknown outcome leaves the attempt open. A probe may check it at once, unless its caller was interrupted.
-  UPDATE oracle.attempt SET overdue = true WHERE n = mine.n AND word = 'unknown' AND mine.w IS NULL;
+  UPDATE oracle.attempt SET overdue = true, awaited = true WHERE n = mine.n AND word = 'unknown' AND mine.w IS NULL;
   UPDATE oracle.attempt SET overdue = false, interrupted = true WHERE n = mine.n AND said = 'interrupted' AND NOT interrupted;
   IF mine.released AND word IN ('succeeded', 'failed') THEN              -- it had called after all
     UPDATE oracle.attempt SET released = false, contradicted = true WHERE n = mine.n;
@@ -125,6 +126,7 @@ DECLARE a oracle.attempt;
 BEGIN
   SELECT * INTO a FROM oracle.attempt WHERE n = a_n;
   IF oracle.state(a) <> 'claimed' OR NOT a.overdue OR (word = 'not_sent' AND num_nonnulls(a.permit, a.w) > 0) THEN RETURN 'stale'; END IF;
+  IF a.awaited AND word <> 'succeeded' THEN RETURN 'stale'; END IF;
   IF word = 'not_sent' AND a.earlier THEN RETURN 'stale'; END IF;
   UPDATE oracle.attempt SET j = word, released = word = 'not_sent' WHERE n = a_n;
   RETURN 'concluded';

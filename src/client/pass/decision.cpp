@@ -8,6 +8,7 @@
 #include "client/base/text.hpp"
 #include "core/dispatch.hpp"
 #include "core/limits.hpp"
+#include "core/next_owner.hpp"
 
 namespace ql3 {
 
@@ -104,6 +105,10 @@ Decision after_refusal(std::string_view why) {
   Decision decision;
   decision.note = fmt::format("not concluded: {}", why);
   return decision;
+}
+
+std::string handed_over_note(const ProbeAnswer& answer) {
+  return decision_note(handover_note, answer.reason);
 }
 
 Milliseconds again_after(Milliseconds lost_for, Milliseconds most) {

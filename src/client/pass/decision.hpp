@@ -60,4 +60,7 @@ Decision after_refusal(std::string_view why);
 // longer than the last one; at least a second, and at most `most`.
 Milliseconds again_after(Milliseconds lost_for, Milliseconds most);
 
+// The note of a job that only the supervisor of another host can check.
+std::string handed_over_note(const ProbeAnswer& answer);
+
 }  // namespace ql3

@@ -231,6 +231,10 @@ void Pass::decide_about(std::size_t at, const ProbeAnswer& answer) {
       decision.next_owner = ours;
     } else if (theirs != ours) {  // who has only borrowed that name would ask himself for ever
       decision.next_owner = theirs;
+      // A survey shows the state of a watched job, and its failures only lengthen the delay.
+      if (!answer.watched && answer.why == Why::provider_unavailable) {
+        decision.note = handed_over_note(answer);
+      }
       // At once; but not when nobody there looked the last time.
       if (claimed.failure_count == 0) decision.delay = Milliseconds::zero();
     }

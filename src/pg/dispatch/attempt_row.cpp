@@ -11,15 +11,18 @@ bool is_interrupted(const attempt_row& row) {
 
 bool may_still_run(const attempt_row& row) { return is_interrupted(row) && row.observe_at > clock_now(); }
 
-std::optional<instant> awaited_check(const attempt_row& row) {
+std::optional<instant> awaited_check(const attempt_row& row, instant clock) {
   if (row.facts.writer != fact(outcome::unknown) || row.is_tombstone) return std::nullopt;
   instant const due = is_interrupted(row) ? row.observe_at : later(row.observe_at, row.observe_after);
-  if (due <= clock_now()) return std::nullopt;
+  if (due <= clock) return std::nullopt;
   return due;
 }
 
 void set_detail(attempt_row& row, std::string_view detail) {
-  row.detail = is_interrupted(row) ? marked_as_interrupted(detail) : detail;
+  std::string_view const before = row.detail.value_or("");
+  if (!is_interrupted(row)) row.detail = detail;
+  else if (was_left_running(before)) row.detail = kept_note((long_text() << before << "; " << detail).view());
+  else row.detail = marked_as_interrupted(detail);
 }
 
 std::string_view marked_as_interrupted(std::optional<std::string_view> detail) {

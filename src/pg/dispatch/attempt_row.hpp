@@ -41,9 +41,9 @@ struct attempt_row {
 // Its caller stored unknown as it was cancelled.
 bool is_interrupted(const attempt_row& row);
 bool may_still_run(const attempt_row& row);
-// Its caller stored unknown less than observe_after ago. Returns when the external system has had that time.
-std::optional<instant> awaited_check(const attempt_row& row);
-// Replaces the detail, but keeps the mark of an interrupted caller.
+// Its caller stored unknown less than observe_after before `clock`. Returns when that time ends.
+std::optional<instant> awaited_check(const attempt_row& row, instant clock);
+// Replaces the detail, but keeps the marks of an interrupted caller.
 void set_detail(attempt_row& row, std::string_view detail);
 std::string_view marked_as_interrupted(std::optional<std::string_view> detail);
 

@@ -25,6 +25,11 @@ bool is_ahead(const attempt_row& row, instant clock) {
          later(row.observe_at, -row.observe_after) > later(clock, lease_max);
 }
 
+uuid_value parse_attempt_id(std::string_view id) {
+  std::string_view const text = keep_text(id);
+  return uuid_of(call([&] { return DirectFunctionCall1(uuid_in, CStringGetDatum(text.data())); }));
+}
+
 }  // namespace
 
 void bring_back_attempts() {
@@ -42,16 +47,24 @@ void bring_back_attempts() {
         });
 }
 
-bool judge_dispatch(std::string_view attempt_id, std::string_view verdict,
-                    const std::optional<std::string_view>& evidence) {
+std::optional<instant> pending_dispatch_check(std::string_view attempt_id, instant claimed_at) {
+  std::optional<attempt_row> const row = attempt_by_id(parse_attempt_id(attempt_id));
+  return row ? awaited_check(*row, claimed_at) : std::nullopt;
+}
+
+dispatch_judgement judge_dispatch(std::string_view attempt_id, std::string_view verdict,
+                                  const std::optional<std::string_view>& evidence, instant claimed_at) {
   outcome const value = read_outcome(verdict, true);
-  std::string_view const text = keep_text(attempt_id);
-  uuid_value const attempt = uuid_of(call([&] { return DirectFunctionCall1(uuid_in, CStringGetDatum(text.data())); }));
+  uuid_value const attempt = parse_attempt_id(attempt_id);
   std::optional<item_name> const name = item_of_attempt(attempt);
-  if (!name) return false;
-  return step_of_item("ql3_conclude", *name, [&] {
+  dispatch_judgement result;
+  if (!name) return result;
+  result.is_applied = step_of_item("ql3_conclude", *name, [&] {
     std::optional<attempt_row> row = attempt_by_id(attempt);
-    if (!row) return false;
+    if (!row || state_of(row->facts) != dispatch_state::claimed) return false;
+    // A payment provider can complete a charge after the caller's timeout, and shows nothing until then.
+    if (value != outcome::succeeded) result.postponed_until = awaited_check(*row, claimed_at);
+    if (result.postponed_until) return false;
     live_lineage const live = read_live_lineage();
     row->facts.own_lineage = live.row && *live.row == row->lineage;
     if (!judge_attempt(row->facts, value, row->observe_at <= clock_now())) return false;
@@ -60,6 +73,7 @@ bool judge_dispatch(std::string_view attempt_id, std::string_view verdict,
     update_attempt(*name, *row);
     return true;
   });
+  return result;
 }
 
 }  // namespace ql3::pg

@@ -9,9 +9,19 @@ namespace ql3::pg {
 // again. Looks once a second; for a claim of the kind, before it chooses.
 void bring_back_attempts();
 
-// True when the attempt took the judgement; false = stale: it was extended, permitted or concluded meanwhile, or is of
-// an earlier lineage (for not_sent). REQUIRES: the control row's lock. 22023 for a verdict that is no outcome.
-bool judge_dispatch(std::string_view attempt_id, std::string_view verdict,
-                    const std::optional<std::string_view>& evidence);
+// With neither, the verdict is stale: the attempt was extended, permitted or concluded meanwhile, or is of an earlier
+// lineage (for not_sent).
+struct dispatch_judgement {
+  bool is_applied = false;
+  std::optional<instant> postponed_until = {};
+};
+
+// `claimed_at` is the earliest time at which the probe can have run. REQUIRES: the control row's lock. 22023 for a
+// verdict that is no outcome.
+dispatch_judgement judge_dispatch(std::string_view attempt_id, std::string_view verdict,
+                                  const std::optional<std::string_view>& evidence, instant claimed_at);
+
+// The attempt's check_at, if its caller stored unknown and `claimed_at` is earlier.
+std::optional<instant> pending_dispatch_check(std::string_view attempt_id, instant claimed_at);
 
 }  // namespace ql3::pg

@@ -7,16 +7,23 @@ namespace ql3::pg {
 
 namespace {
 
+// The standings are read once, into a map. Without statistics, a join would read the view again for each attempt.
 constinit statement select_found_dispatches{R"sql(
-  SELECT d.attempt, d.request_uid, d.item, coalesce(o.standing, d.state), d.state, d.action,
+  WITH wanted AS (SELECT CASE WHEN $1 ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN $1::uuid END),
+  standings AS MATERIALIZED (
+    SELECT jsonb_object_agg(attempt, standing)
+      FROM (SELECT attempt, standing, item, attempt_no FROM ql3.dispatches_open WHERE attempt = (TABLE wanted)
+            UNION ALL
+            SELECT attempt, standing, item, attempt_no FROM ql3.dispatches_open
+             WHERE request_uid = $1 AND action IS NOT NULL
+             ORDER BY item, attempt_no DESC LIMIT 100) AS o)
+  SELECT d.attempt, d.request_uid, d.item, coalesce((TABLE standings) ->> d.attempt::text, d.state), d.state, d.action,
          CASE WHEN $2 THEN d.arguments::text END, d.writer, d.writer_outcome, d.judged_outcome, d.override_outcome,
          d.detail, d.claimed_at
-    FROM (SELECT * FROM ql3.dispatches
-           WHERE attempt = CASE WHEN $1 ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN $1::uuid END
+    FROM (SELECT * FROM ql3.dispatches WHERE attempt = (TABLE wanted)
           UNION ALL
           SELECT * FROM ql3.dispatches WHERE request_uid = $1) AS d
-    LEFT JOIN ql3.dispatches_open AS o ON o.attempt = d.attempt
-   ORDER BY o.standing IS NULL, d.item, d.attempt_no DESC LIMIT 100
+   ORDER BY (TABLE standings) ? d.attempt::text DESC, d.item, d.attempt_no DESC LIMIT 100
 )sql",
                                             TEXTOID, BOOLOID};
 

@@ -2,6 +2,12 @@
 
 #include <algorithm>
 
+#include "core/lock_conflict.hpp"
+#include "core/next_owner.hpp"
+#include "pg/recovery/history.hpp"
+#include "pg/recovery/last_check.hpp"
+#include "pg/server/long_text.hpp"
+
 namespace ql3::pg {
 
 namespace {
@@ -30,18 +36,36 @@ checked_worker keep_checked_worker(const rows& found, int at) {
   return {keep_text(found.text(at, 7)), check, found.maybe_time(at, 5), found.maybe_time(at, 6)};
 }
 
-// A claim that expired, or was parked for expiring too often, checked nothing.
-constinit statement select_last_check{
-    "SELECT coalesce(note, evidence ->> 'summary', verdict, disposition), verdict, judged_at FROM ql3.judgements"
-    " WHERE kind = $1 AND id = $2 AND run_id = $3 AND lost_at = $4 AND result <> 'expired'"
-    "   AND (disposition, result) <> ('manual', 'parked') ORDER BY judgement_id DESC LIMIT 1",
-    TEXTOID, TEXTOID, TEXTOID, TIMESTAMPTZOID};
-
 job_check check_from_note(std::string_view note, instant at) {
   job_state const result = says_running(note) ? job_state::alive : job_state::unknown;
   for (std::string_view const prefix : {"running: ", "unknown: "})
     if (note.starts_with(prefix)) note.remove_prefix(prefix.size());
   return {result, note, at, false};
+}
+
+// Most retries are described by their note, which saves two statements for each job.
+bool needs_history(const locked_control& control) {
+  if (control.control.st != state::retry) return true;
+  if (says_running(control.detail.value_or(""))) return false;
+  return control.detail == lock_conflict_note || ended_with_verdict(control);
+}
+
+job_check check_from_history(const locked_control& control, instant clock) {
+  std::optional<recorded_check> const last = read_last_check(control);
+  std::optional<recorded_handover> const handover = read_unanswered_handover(control, last);
+  job_check check;
+  if (last) {
+    check = check_from_note(last->note, last->at);
+    if (last->found_dead) check.result = job_state::dead;
+  }
+  if (!handover) return check;
+  bool const is_overdue = clock >= later(handover->since, handover_patience);
+  if (last && !is_overdue) return check;
+  long_text reason;
+  reason << "the worker is on another host, and the supervisor of " << handover->host << " has not checked the job ";
+  if (!is_overdue) return {job_state::unchecked, keep_text((reason << "yet").view()), {}, false};
+  reason << "for at least " << handover_patience / one_minute << " minutes";
+  return {job_state::unknown, keep_text(reason.view()), control.observed_at, false};
 }
 
 const job_check& decisive_check(const job_check& surveyed, const job_check& claimed) {
@@ -89,18 +113,11 @@ job_check job_classifier::surveyed_check(const listed_job& job) {
 }
 
 job_check job_classifier::claimed_check(const locked_control& control) const {
-  job_check check;
-  instant due = control.observed_at;
-  if (control.control.st == state::retry) {
-    check = check_from_note(control.detail.value_or("the probe gave no reason"), control.observed_at);
-    due = control.control.next_claim_at;
-  } else {
-    rows const found =
-        select_last_check.run(params().text(kind_).text(control.id).text(control.run_id).time(control.lost_at));
-    if (found.empty()) return check;
-    check = check_from_note(keep_text(found.text(0, 1)), found.time(0, 3));
-    if (found.maybe_text(0, 2) == "not_running") check.result = job_state::dead;
-  }
+  job_check check = needs_history(control)
+                        ? check_from_history(control, clock_)
+                        : check_from_note(control.detail.value_or("the probe gave no reason"), control.observed_at);
+  if (!check.at) return check;
+  instant const due = control.control.st == state::retry ? control.control.next_claim_at : control.observed_at;
   check.fresh = clock_ < (supervised_ ? later(due, overdue_check_life) : later(*check.at, unsupervised_check_life));
   return check;
 }

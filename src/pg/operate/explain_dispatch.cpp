@@ -46,7 +46,7 @@ void say_claimed(explanation& to, const attempt& of, long_text& text) {
   bool const overdue = row.observe_at <= to.clock();
   if (row.facts.writer) {
     text << "the outcome is unknown: " << row.writer << " made the call but could not determine the result";
-    if (std::optional<instant> const due = awaited_check(row)) {
+    if (std::optional<instant> const due = awaited_check(row, to.clock())) {
       text << ". The external system may still act, so check it after ";
       text.time(*due) << " ";
       text.from_now(*due, to.clock());
@@ -133,7 +133,7 @@ void say_overrides(explanation& to, const attempt& of) {
   for (outcome value : {outcome::succeeded, outcome::failed, outcome::not_sent, outcome::unknown}) {
     attempt_facts after = of.row.facts;
     if (after.overridden == fact(value) || !override_attempt(after, value)) continue;
-    if (value != outcome::succeeded && awaited_check(of.row)) continue;
+    if (value != outcome::succeeded && awaited_check(of.row, to.clock())) continue;
     // What is known is not made unknown by hand.
     if (value == outcome::unknown && of.st() != dispatch_state::claimed) continue;
     long_text command;

@@ -22,6 +22,10 @@ class call_budget {
   void note_no_change(const transition_limits& limits, instant began);
 
   void note_lock_conflict() noexcept { quick_wait_ms_ = minimal_wait_ms; }
+  void forbid_waiting() noexcept {
+    wait_left_ = 0;
+    note_lock_conflict();
+  }
   // Starts the second again, for jobs whose time a slow one has taken.
   void extend();
 

@@ -2,7 +2,10 @@
 
 #include "core/lock_conflict.hpp"
 #include "core/next_owner.hpp"
+#include "core/verdict.hpp"
+#include "pg/dispatch/judge.hpp"
 #include "pg/recovery/history.hpp"
+#include "pg/recovery/last_check.hpp"
 #include "pg/session/session.hpp"
 
 namespace ql3::pg {
@@ -80,17 +83,37 @@ ending retried(const situation& now, const settle_request& how, const unsigned c
   return waits;
 }
 
-// A job that is handed to another host's supervisor counts a failure only if that one does not come (claim_page.cpp).
+// A job that is handed to another host's supervisor counts no failure here (but see claim_page::admit).
 // A supervisor that names itself and cannot tell has nobody to wait for.
 bool is_handed_over(const situation& now, const settle_request& how) {
   return how.next_owner && !(how.is_verdict && is_next_owner(*how.next_owner, now.row->owner.value_or("")));
+}
+
+// Within the longest delay that a retry can have.
+std::int64_t delay_until(instant time, instant clock) { return std::clamp<std::int64_t>(time - clock, 0, lease_max); }
+
+ending settled_as_retry(const situation& now, settle_request how, const unsigned char (&request)[digest_size],
+                        std::string_view word) {
+  // Failures close a dispatch as unknown, and a provider that is still working on it cannot tell yet.
+  std::optional<instant> const check_at =
+      now.row->kind == dispatch_kind ? pending_dispatch_check(now.row->id, now.row->observed_at) : std::nullopt;
+  if (check_at && !how.delay) how.delay = delay_until(*check_at, now.clock);
+  return retried(now, how, request, word, !check_at && !is_handed_over(now, how));
+}
+
+// Later claims and the screens read this to tell a verdict that names a host from a plain retry.
+void add_host_verdict(judgement& what, const situation& now, const settle_request& how) {
+  std::string_view const note = how.note.value_or("");
+  if (!how.next_owner || !(how.is_verdict || note.starts_with(handover_note))) return;
+  what.verdict = to_text(says_running(note) ? probe_verdict::running : probe_verdict::unknown);
+  if (!says_running(note) && is_handed_over(now, how)) what.evidence = handover_evidence(*how.next_owner);
 }
 
 ending ended_as(const situation& now, const settle_request& how, const unsigned char (&request)[digest_size],
                 std::string_view word) {
   switch (how.as) {
     case disposition::resolved: return resolved(now, request, word);
-    case disposition::retry: return retried(now, how, request, word, !is_handed_over(now, how));
+    case disposition::retry: return settled_as_retry(now, how, request, word);
     case disposition::manual:
       return parked(now.row->control.failure_count, how.note.value_or("judged manual"), request, word);
   }
@@ -152,8 +175,21 @@ std::string_view settle_claim(const situation& now, const settle_request& how,
                                           : word,
                           end.failure_count);
   what.note = how.note;
+  if (!superseded) add_host_verdict(what, now, how);
   record_result(now, end, what, history);
   return end.ended_result;
+}
+
+void postpone_verdict(conclusion& how, instant check_at, instant clock) {
+  how.how = concluded_as::premature;
+  how.note = "not concluded: the external system may still act";
+  how.delay = delay_until(check_at, clock);
+}
+
+void postpone_transition(conclusion& how) {
+  how.how = concluded_as::premature;
+  how.note = "not concluded: the job waits for its turn";
+  if (!how.delay) how.delay = 5 * one_second;
 }
 
 std::string_view conclude_claim(const situation& now, const conclusion& how,

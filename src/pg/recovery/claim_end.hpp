@@ -41,10 +41,11 @@ std::string_view settle_claim(const situation& now, const settle_request& how,
 
 // How a conclusion went.
 enum class concluded_as {
-  applied,  // the transition said yes
-  stale,    // the incident is over, or the transition said no
-  failed,   // the transition raised: tried again later, and counted
-  misused,  // it raised because of how the caller called ql3: tried again later, and not counted
+  applied,    // the transition said yes
+  stale,      // the incident is over, or the transition said no
+  premature,  // it is too early to apply the verdict: checked again later, and not counted
+  failed,     // the transition raised: tried again later, and counted
+  misused,    // it raised because of how the caller called ql3: tried again later, and not counted
   // The transition did not run. With these, ql3_conclude_page keeps the claim, and ql3_settle ends it as a retry.
   postponed,  // a row was locked, or the call's time was used up
   paused,
@@ -54,7 +55,8 @@ enum class concluded_as {
 constexpr std::string_view to_text(concluded_as how) noexcept {
   switch (how) {
     case concluded_as::applied: return "concluded";
-    case concluded_as::stale: return "stale";
+    case concluded_as::stale:
+    case concluded_as::premature: return "stale";
     case concluded_as::failed:
     case concluded_as::misused: return "failed";
     case concluded_as::postponed: return "later";
@@ -73,6 +75,10 @@ struct conclusion {
   bool reports_parking = false;                     // the result is "parked" if a failure reached max_failures
   std::optional<std::string_view> next_owner = {};  // of a retry
 };
+// Turns `how` into a retry at `check_at`.
+void postpone_verdict(conclusion& how, instant check_at, instant clock);
+// Turns it into a retry of a job whose transition asks to wait.
+void postpone_transition(conclusion& how);
 // Returns the result for the caller.
 std::string_view conclude_claim(const situation& now, const conclusion& how,
                                 const unsigned char (&request)[digest_size], judgement_page& history);

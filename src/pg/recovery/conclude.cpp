@@ -46,19 +46,26 @@ Datum conclude(FunctionCallInfo fcinfo) {
     listing listed = listing_of(*found.row, &*from);
     if (listed == listing::unknown) refuse_blind(*from);
     locked_control row = *found.row;
-    concluded_as how = concluded_as::stale;
+    conclusion end{verdict, evidence.kept, concluded_as::stale, {}};
     // A verdict is about the incident that was handed out, and about no other.
     if (!is_over(listed)) {
       judged_incident const about{name.id, row.run_id, row.lost_at, verdict, evidence.whole};
-      if (is_dispatch ? judge_dispatch(name.id, verdict, evidence.text) : changes_row->run_one(about))
-        how = concluded_as::applied;
+      if (is_dispatch) {
+        dispatch_judgement const judged = judge_dispatch(name.id, verdict, evidence.text, row.observed_at);
+        if (judged.is_applied) end.how = concluded_as::applied;
+        if (judged.postponed_until) postpone_verdict(end, *judged.postponed_until, found.clock);
+      } else if (changes_row->run_one(about)) {
+        end.how = concluded_as::applied;
+      } else if (changes_row->asks_to_wait()) {
+        postpone_transition(end);
+      }
       row = still_held(name);
       listed = listing_of(row, &*from);
     }
     judgement_page history(1);
-    conclude_claim({&row, &*from, listed, found.clock}, {verdict, evidence.kept, how, {}}, request, history);
+    conclude_claim({&row, &*from, listed, found.clock}, end, request, history);
     history.write();
-    return to_text(how);
+    return to_text(end.how);
   });
   return text_datum(word);
 }

@@ -4,9 +4,6 @@
 
 namespace ql3::pg {
 
-namespace {
-
-// The jsonb object {"key": "value"}.
 Datum object_with(const char* key, std::string_view value) {
   return call([&] {
     auto const string = [](std::string_view text) {
@@ -24,8 +21,6 @@ Datum object_with(const char* key, std::string_view value) {
     return PointerGetDatum(JsonbValueToJsonb(&object));
   });
 }
-
-}  // namespace
 
 evidence_given read_evidence(Datum document) {
   evidence_given evidence{};

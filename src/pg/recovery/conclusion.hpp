@@ -23,4 +23,7 @@ request_bytes conclusion_of(const claim_name& name, std::string_view verdict, co
 // renewed it, or ended it (55000).
 locked_control still_held(const claim_name& name);
 
+// The jsonb object {"key": "value"}.
+Datum object_with(const char* key, std::string_view value);
+
 }  // namespace ql3::pg

@@ -44,6 +44,18 @@ HeapTuple last_judgement_of(std::string_view kind, std::string_view id, Snapshot
                            own_table::pick::last);
 }
 
+HeapTuple last_judgement_of(const locked_control& job) {
+  Snapshot const snapshot = fresh_snapshot();
+  HeapTuple const last = last_judgement_of(job.kind, job.id, snapshot);
+  release_snapshot(snapshot);
+  return last;
+}
+
+// No other settled claim has evidence.
+bool is_handover_row(const row_columns<judgement_layout>& said) {
+  return said.text(judgement_result) == "settled" && said.has(judgement_evidence);
+}
+
 }  // namespace
 
 judgement judgement_of(const locked_control& claim, std::string_view disposition, std::string_view result,
@@ -72,14 +84,16 @@ bool repeat_judgement(const judgement& what) {
   release_snapshot(snapshot);
   if (last == nullptr) return false;
   row_columns<judgement_layout> const said(last, history);
-  bool const same = said.text(judgement_run_id) == what.run_id && said.maybe_text(judgement_status) == what.status &&
-                    said.time(judgement_lost_at) == what.lost_at &&
-                    said.text(judgement_disposition) == what.disposition &&
-                    said.maybe_text(judgement_verdict) == what.verdict && said.text(judgement_result) == what.result &&
-                    said.maybe_text(judgement_note) == what.note;
+  bool const is_handover = what.result == "settled" && what.evidence;
+  bool const same =
+      said.text(judgement_run_id) == what.run_id && said.maybe_text(judgement_status) == what.status &&
+      said.time(judgement_lost_at) == what.lost_at && said.text(judgement_disposition) == what.disposition &&
+      said.maybe_text(judgement_verdict) == what.verdict && said.text(judgement_result) == what.result &&
+      is_handover_row(said) == is_handover && (is_handover || said.maybe_text(judgement_note) == what.note);
   if (!same || said.number32(judgement_times) == INT_MAX) return false;
   changes to;
-  to.set(judgement_version, number_datum(what.version)).set(judgement_judged_at, time_datum(what.judged_at));
+  to.set(judgement_version, number_datum(what.version));
+  if (!is_handover) to.set(judgement_judged_at, time_datum(what.judged_at));
   to.set(judgement_times, Int32GetDatum(said.number32(judgement_times) + 1));
   to.number32(judgement_failure_count, what.failure_count);
   if (what.evidence) to.set(judgement_evidence, *what.evidence);
@@ -89,14 +103,18 @@ bool repeat_judgement(const judgement& what) {
   return true;
 }
 
-bool met_lock_before(const locked_control& claim) {
-  Snapshot const snapshot = fresh_snapshot();
-  HeapTuple const last = last_judgement_of(claim.kind, claim.id, snapshot);
-  release_snapshot(snapshot);
+bool may_have_met_lock(const locked_control& job) {
+  HeapTuple const last = last_judgement_of(job);
   if (last == nullptr) return false;
   row_columns<judgement_layout> const said(last, judgements());
-  return said.maybe_text(judgement_note) == lock_conflict_note && said.text(judgement_run_id) == claim.run_id &&
-         said.time(judgement_lost_at) == claim.lost_at;
+  return said.maybe_text(judgement_note) == lock_conflict_note || is_handover_row(said);
+}
+
+bool ended_with_verdict(const locked_control& job) {
+  HeapTuple const last = last_judgement_of(job);
+  if (last == nullptr) return false;
+  row_columns<judgement_layout> const said(last, judgements());
+  return said.number(judgement_version) == job.control.version && said.has(judgement_verdict);
 }
 
 void write_judgement(const judgement& what) {

@@ -27,9 +27,12 @@ judgement judgement_of(const locked_control& claim, std::string_view disposition
                        std::int32_t failure_count, instant clock);
 void write_judgement(const judgement& what);
 // Counts it on the last judgement of this target, when that said the same of the same incident. False: it did not.
+// Repeated handovers keep the time and the note of the first.
 bool repeat_judgement(const judgement& what);
-// Whether the previous claim of this incident ended because its transition met a lock.
-bool met_lock_before(const locked_control& claim);
+// Whether the job's previous claim met a lock, or was a handover, which can follow one. It runs no statement.
+bool may_have_met_lock(const locked_control& job);
+// Whether the history has a verdict for the claim that made this row a retry.
+bool ended_with_verdict(const locked_control& job);
 
 // Judgements of one call, written together at its end: fewer records of WAL.
 class judgement_page {

@@ -5,6 +5,8 @@
 #include "core/lock_conflict.hpp"
 #include "pg/dispatch/judge.hpp"
 #include "pg/recovery/call_budget.hpp"
+#include "pg/recovery/last_check.hpp"
+#include "pg/recovery/lock_turns.hpp"
 
 namespace ql3::pg {
 
@@ -43,6 +45,9 @@ struct held_job {
   const source* from;  // nullptr if the kind is not attached
   turn when;
   obstacle why;
+  std::optional<instant> waited_at = {};  // see last_vain_wait()
+  std::optional<instant> check_at = {};   // of a dispatch whose verdict came too early
+  bool is_asked_to_wait = false;          // by its transition
 };
 using held_jobs = bounded<held_job*>;
 
@@ -66,6 +71,7 @@ class page_conclusions {
   bounded<std::string_view> run(const bounded<fenced_claim>& founds) {
     words_.resize(founds.size());
     collect_jobs(founds);
+    choose_waiting_jobs();
     // ql3_conclude_page keeps the claims, so its caller repeats it for the jobs that met a lock. It waits as soon as
     // there is nothing else to do.
     if (!ends_every_claim() && jobs_.size() == 1) jobs_[0].when = turn::waiting;
@@ -98,11 +104,26 @@ class page_conclusions {
       std::optional<std::int64_t> const first = next_version(0, from ? from->version_floor : 0, live_timeline());
       for (std::size_t at = 0; at < claims.size(); ++at) {
         const locked_control& row = *claims[at];
-        turn when = row.control.failure_count > 0 ? turn::last : turn::regular;
-        if (ends_every_claim() && row.control.version != first && met_lock_before(row)) when = turn::waiting;
+        turn const when = row.control.failure_count > 0 ? turn::last : turn::regular;
         jobs_.push_back({steps[at], &row, founds[steps[at]].clock, from, when, {}});
+        if (ends_every_claim() && row.control.version != first) jobs_.back().waited_at = last_vain_wait(row);
       }
     });
+  }
+
+  void choose_waiting_jobs() {
+    if (std::none_of(jobs_.begin(), jobs_.end(), [](const held_job& job) { return job.waited_at.has_value(); })) return;
+    std::optional<instant> const earliest = turn_to_wait(*jobs_[0].row);
+    if (!earliest) return budget_.forbid_waiting();
+    for (held_job& job : jobs_)
+      if (job.waited_at && job.waited_at <= earliest) job.when = turn::waiting;
+  }
+
+  // The turn also passes if it came too late for a wait. Otherwise the last job of a slow batch would keep it.
+  void use_up_wait(held_job& job) {
+    if (std::exchange(has_waited_in_vain_, true)) return;
+    job.waited_at = clock_now();
+    budget_.forbid_waiting();
   }
 
   held_jobs jobs_of(turn which) {
@@ -259,28 +280,32 @@ class page_conclusions {
     });
   }
 
-  bool judge_attempt_of(const held_job& job, const transition_limits& limits) {
-    bool applied = false;
+  bool judge_attempt_of(held_job& job, const transition_limits& limits) {
+    dispatch_judgement judged;
     keep_if([&] {
       int const level = NewGUCNestLevel();
       call([&] { set_local("lock_timeout", psprintf("%d", limits.lock_wait_ms), GUC_ACTION_SAVE); });
-      applied = judge_dispatch(job.row->id, request(job).verdict, request(job).evidence.text);
+      judged = judge_dispatch(job.row->id, request(job).verdict, request(job).evidence.text, job.row->observed_at);
       call([&] { AtEOXact_GUC(true, level); });
       return true;
     });
     // Even a verdict that is not applied has locked the item.
     budget_.note_change(limits);
-    return applied;
+    job.check_at = judged.postponed_until;
+    return judged.is_applied;
   }
 
   // For the job that caused a run to be rolled back.
   void record(held_job& job, const run_report& report) {
     switch (report.result) {
       case run_result::kept: return;
-      case run_result::declined: return end(job, *job.row, listing::same, concluded_as::stale);
+      case run_result::declined:
+        job.is_asked_to_wait = changes_row_ && changes_row_->asks_to_wait();
+        return end(job, *job.row, listing::same, concluded_as::stale);
       case run_result::locked:
         budget_.note_lock_conflict();
         job.why.note = lock_conflict_note;
+        if (ends_every_claim() && job.when == turn::waiting) use_up_wait(job);
         return;
       case run_result::misused:
         warn(sqlstate::active_sql_transaction, report.note.value_or(""),
@@ -308,10 +333,13 @@ class page_conclusions {
   void end(const held_job& job, const locked_control& row, listing listed, concluded_as how,
            std::optional<std::string_view> note = {}) {
     const job_request& asked = request(job);
-    words_[job.step] = conclude_claim(
-        {&row, job.from, listed, job.clock},
-        {asked.verdict, asked.evidence.kept, how, note, asked.delay, ends_every_claim(), asked.next_owner},
-        asked.digest, history_);
+    conclusion result{asked.verdict, asked.evidence.kept, how, note, asked.delay, ends_every_claim(), asked.next_owner};
+    if (job.is_asked_to_wait) postpone_transition(result);
+    if (job.check_at) postpone_verdict(result, *job.check_at, job.clock);
+    instant const waited_at = job.waited_at.value_or(instant_min);
+    if (note == lock_conflict_note && result.evidence && waited_at != instant_min)
+      result.evidence = with_wait_time(*result.evidence, waited_at);
+    words_[job.step] = conclude_claim({&row, job.from, listed, job.clock}, result, asked.digest, history_);
   }
 
   session& in_;
@@ -321,6 +349,7 @@ class page_conclusions {
   bounded<held_job> jobs_;           // in key order
   bounded<std::string_view> words_;  // in key order; empty while the claim has no result
   call_budget budget_;
+  bool has_waited_in_vain_ = false;
   bounded<const source*> timeouts_;        // the source of each transition that timed out
   std::optional<transition> changes_row_;  // of the kind in progress; absent for dispatches
 };

@@ -23,6 +23,12 @@ struct function_facts {
   bool answers_boolean;
 };
 
+// REQUIRES: inside a leaf.
+bool has_reported_outcome(const char* word) {
+  const char* const outcome = GetConfigOption("ql3_transition.outcome", true, false);
+  return outcome != nullptr && std::strcmp(outcome, word) == 0;
+}
+
 bool has_argument_types(Form_pg_proc function, const Oid* types, int count) {
   return function->pronargs == count &&
          memcmp(function->proargtypes.values, types, sizeof(Oid) * static_cast<std::size_t>(count)) == 0;
@@ -136,12 +142,14 @@ bool transition::call_all(std::span<const judged_incident> incidents, const tran
     });
     timer->disarm();
     if (timer->ran_out()) refuse_overdue(*timer);
-    if (!yes) return false;
+    if (!yes) {
+      asks_to_wait_ = call([] { return has_reported_outcome("waiting"); });
+      return false;
+    }
     ++accepted_;
   }
   call([&] {
-    const char* const outcome = GetConfigOption("ql3_transition.outcome", true, false);
-    discarded_ = outcome != nullptr && std::strcmp(outcome, "discarded") == 0;
+    discarded_ = has_reported_outcome("discarded");
     AtEOXact_GUC(false, caller.level);  // settings the transition changed
     SetUserIdAndSecContext(caller.user, caller.context);
   });

@@ -64,6 +64,8 @@ class transition {
 
   // Whether the last run reported, in the setting ql3_transition.outcome, that its job will not run again.
   bool has_discarded() const { return discarded_; }
+  // Whether the last transition that declined reported there that its job must wait for its turn.
+  bool asks_to_wait() const { return asks_to_wait_; }
 
  private:
   enum class run_end { kept, declined, met_deferred_constraint };
@@ -106,6 +108,7 @@ class transition {
   bool comes_first_;
   std::size_t accepted_ = 0;
   bool discarded_ = false;
+  bool asks_to_wait_ = false;
 };
 
 // Called once from _PG_init.
