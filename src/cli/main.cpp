@@ -28,6 +28,8 @@
 #include "cli/options/usage_error.hpp"
 #include "cli/output.hpp"
 #include "cli/watch/route_command.hpp"
+#include "client/database/abandoned_statement.hpp"
+#include "client/database/session_jit.hpp"
 #include "client/input/secrets.hpp"
 
 // libldap and librtmp, which come with our libraries and are not used here, link GnuTLS. Its
@@ -125,6 +127,11 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   if (name == "status" || name == "explain" || name == "web" || name == "requeue")
     run = explain_missing_setup(run);
   if (name == "run" || name == "web") log::begin_service();
+  // These four time their own statements, so they get no additional one.
+  if (name != "run" && name != "dispatch" && name != "supervise" && name != "watch") {
+    sessions_avoid_jit = true;
+    cancel_abandoned_statements();
+  }
   return std::nullopt;
 }
 

@@ -21,8 +21,10 @@ sigset_t watched() {
 
 }  // namespace
 
-SignalWatch::SignalWatch(std::string at_drain, std::string at_cancel)
-    : at_drain_(std::move(at_drain)), at_cancel_(std::move(at_cancel)) {
+SignalWatch::SignalWatch(std::string at_drain, std::string at_cancel, Clock::Length repeat_window)
+    : at_drain_(std::move(at_drain)),
+      at_cancel_(std::move(at_cancel)),
+      repeat_window_(repeat_window) {
   const sigset_t set = watched();
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
@@ -36,6 +38,7 @@ SignalWatch::~SignalWatch() {
 
 void SignalWatch::run() {
   const sigset_t set = watched();
+  Clock::Time first_signal{};
   for (;;) {
     siginfo_t info{};
     const int number = sigwaitinfo(&set, &info);
@@ -43,7 +46,8 @@ void SignalWatch::run() {
     if (number != SIGTERM && number != SIGINT) continue;
     if (drain_.request_stop()) {
       log::info("{}", at_drain_);
-    } else if (cancel_.request_stop()) {
+      first_signal = BootClock::now();
+    } else if (BootClock::now() - first_signal >= repeat_window_ && cancel_.request_stop()) {
       log::info("{}", at_cancel_);
     }
   }

@@ -13,8 +13,9 @@ namespace ql3::cli {
 // nothing. REQUIRES: made before any other thread, whose masks are inherited from here.
 class SignalWatch {
  public:
-  // What is logged at the first signal and at the second.
-  SignalWatch(std::string at_drain, std::string at_cancel);
+  // What is logged at the first signal and at the second. Signals within `repeat_window` of the
+  // first count as that one.
+  SignalWatch(std::string at_drain, std::string at_cancel, Clock::Length repeat_window = {});
   ~SignalWatch();
   SignalWatch(const SignalWatch&) = delete;
   SignalWatch& operator=(const SignalWatch&) = delete;
@@ -26,6 +27,7 @@ class SignalWatch {
 
   const std::string at_drain_;
   const std::string at_cancel_;
+  const Clock::Length repeat_window_;
   std::stop_source drain_;
   std::stop_source cancel_;
   std::thread thread_;

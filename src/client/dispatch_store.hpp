@@ -40,7 +40,8 @@ struct DispatchRequest {
   std::string arguments = "{}";
   // This process, in the owner pattern.
   std::string writer;
-  // How long after the last sign of life recovery may look at the attempt.
+  // The time without a heartbeat after which the outcome counts as unknown, and from an unknown
+  // outcome until a release is advised. Keep it above the provider's longest delay.
   Milliseconds observe_after = std::chrono::minutes(5);
 };
 

@@ -186,10 +186,12 @@ int dispatch(DispatchCommand& options) {
   std::signal(SIGCHLD, SIG_DFL);
   std::optional<OutputRelay> relay;
   if (options.database.json) relay.emplace();
+  // GNU timeout signals its child and then its whole process group.
   const SignalWatch signals(
       "stopping: waiting for any running program and recording its outcome. Send a second signal "
-      "to exit without waiting",
-      "leaving: not waiting for the attempt; its outcome must be checked later");
+      "after 1 s to exit without waiting",
+      "leaving: not waiting for the attempt; its outcome must be checked later",
+      std::chrono::seconds(1));
   if (std::string fault = request_fault(options.request); !fault.empty()) {
     throw std::invalid_argument(fault);
   }
@@ -229,10 +231,11 @@ const Command dispatch_command(
                      "(default {})");
       app.add_option("--writer", request.writer,
                      "name of this caller (default: host, PID and a random suffix)");
-      add_duration(
-          app, "--observe-after", request.observe_after, Milliseconds(observe_after_min / 1000),
-          Milliseconds(observe_after_max / 1000),
-          "time without a heartbeat after which the outcome counts as unknown (default 5min)");
+      add_duration(app, "--observe-after", request.observe_after,
+                   Milliseconds(observe_after_min / 1000), Milliseconds(observe_after_max / 1000),
+                   "time without a heartbeat after which the outcome counts as unknown, and from "
+                   "an unknown outcome until a release is advised; set it above the provider's "
+                   "longest delay (default 5min)");
       add_duration(app, "--deadline", into->limits.deadline, std::chrono::seconds(1),
                    std::chrono::hours(24),
                    "time limit for obtaining the permit; does not limit the program (default 30s)");

@@ -4,6 +4,8 @@
 
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/overview.hpp"
+#include "client/store_error.hpp"
+#include "core/dispatch_result.hpp"
 
 namespace ql3::cli::findings {
 
@@ -18,11 +20,12 @@ SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
        coalesce(action, '(pruned)'), cause, pg_catalog.max(standing),
        pg_catalog.mode() WITHIN GROUP (ORDER BY pg_catalog.left(detail, 100)),
        pg_catalog.count(DISTINCT detail),
-       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', $2::text),
-       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', $2::text),
-       pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', $2::text), {awaited}
+       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', '{utc_format}'),
+       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', '{utc_format}'),
+       pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', '{utc_format}'), {awaited}
   FROM (SELECT o.attempt, o.request_uid, o.item, o.action, o.standing, o.detail, o.claimed_at,
                CASE WHEN o.conflict THEN 'conflict'
+                    WHEN o.detail LIKE '{interrupted}%{left_running}%' THEN 'left_running'
                     WHEN o.writer_outcome = 'unknown' THEN 'unclear'
                     WHEN o.state = 'claimed' AND {never_permitted} THEN 'abandoned'
                     ELSE 'silent' END AS cause,
@@ -31,7 +34,7 @@ SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
           FROM ql3.dispatches_open AS o
          WHERE o.standing NOT IN ('claimed', 'in flight') OR o.writer_outcome = 'unknown'
          {unsent}) AS undecided
- GROUP BY 4, 5, check_at > pg_catalog.statement_timestamp() ORDER BY 6, 9 LIMIT $1::integer)sql";
+ GROUP BY 4, 5, check_at > pg_catalog.statement_timestamp() ORDER BY 6, 9 LIMIT {limit})sql";
 
 constexpr const char* check_time_of_open =
     "(SELECT a.check_at FROM ql3.dispatch_attempts AS a WHERE a.attempt = o.attempt)";
@@ -68,6 +71,20 @@ SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
 
 DispatchGroup dispatch_group_in(const oncall::Row& row) {
   return {row[0], row.number(1), row[2], row[3]};
+}
+
+// The query grows with an outage. Local settings also work behind a pooler, where the CLI can
+// neither change the session nor cancel a statement.
+std::vector<oncall::Row> fetch_dispatch_groups(Connection& control, const std::string& query) {
+  const std::string script = fmt::format(
+      "SET LOCAL jit = off; SET LOCAL statement_timeout = {}; {}",
+      std::chrono::ceil<std::chrono::milliseconds>(oncall::statement_limit).count(), query);
+  try {
+    return oncall::rows_of(control.query_script(script, oncall::statement_limit));
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::bad_text) throw;
+    return oncall::fetch(control, query);  // which converts the text in the client
+  }
 }
 
 }  // namespace
@@ -108,12 +125,13 @@ DispatchFacts read_dispatch_facts(Connection& control) {
   const bool has_times = oncall::sees_check_times(control);
   const std::string groups = fmt::format(
       dispatch_groups_query, fmt::arg("awaited", oncall::if_ahead("pg_catalog.max(check_at)")),
+      fmt::arg("utc_format", oncall::exact_utc_format), fmt::arg("limit", dispatch_groups_max + 1),
+      fmt::arg("interrupted", interrupted_mark), fmt::arg("left_running", left_running_mark),
       fmt::arg("never_permitted", has_views ? never_permitted_condition : "false"),
       fmt::arg("check_at", has_times ? check_time_of_open : "NULL::timestamptz"),
       fmt::arg("unsent",
                has_times ? std::string(unsent_attempts_branch) + oncall::release_candidates : ""));
-  for (const oncall::Row& row : fetch(
-           control, groups, {std::to_string(dispatch_groups_max + 1), oncall::exact_utc_format})) {
+  for (const oncall::Row& row : fetch_dispatch_groups(control, groups)) {
     facts.undecided.push_back({.group = dispatch_group_in(row),
                                .cause = row[4],
                                .standing = row[5],

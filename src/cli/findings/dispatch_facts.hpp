@@ -20,7 +20,7 @@ struct DispatchGroup {
 
 struct UndecidedDispatches {
   DispatchGroup group;
-  std::string cause;  // conflict, unclear, unsent, abandoned or silent
+  std::string cause;  // conflict, left_running, unclear, unsent, abandoned or silent
   std::string standing;
   std::string commonest_detail;
   bool has_other_details = false;

@@ -69,6 +69,12 @@ Finding undecided_dispatches(const UndecidedDispatches& undecided) {
     finding.fix = fmt::format("check outside ql3 what happened to {}; when that is dealt with",
                               undecided.group.key);
     finding.remedy = {{}, "acknowledge-conflict", {finding.id}, {"--reason", checked_reason}};
+  } else if (undecided.cause == "left_running") {
+    finding.text = "ql3 dispatch was stopped and left its program running";
+    finding.fix =
+        "wait until the program has ended, and check outside ql3 whether it happened; to record "
+        "what you found";
+    finding.remedy.swap(finding.next);
   } else if (undecided.cause == "silent") {
     finding.fix = "check outside ql3 whether it happened; to record what you found";
     finding.remedy.swap(finding.next);

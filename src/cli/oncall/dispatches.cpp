@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "core/dispatch_result.hpp"
+
 namespace ql3::cli::oncall {
 
 namespace {
@@ -17,7 +19,7 @@ void add_release_facts(Connection& connection, std::vector<Attempt>& attempts) {
         "SELECT obstacle IS NULL, {} FROM ql3.dispatch_attempts WHERE attempt = $1::uuid",
         if_ahead("check_at"));
     for (const Row& row : fetch(connection, statement, {attempt.uuid})) {
-      attempt.is_releasable = row.flag(0) && !row.has(1);
+      attempt.is_releasable = row.flag(0) && !row.has(1) && !was_left_running(attempt.detail);
       attempt.awaited_check = row[1];
     }
   }
@@ -74,7 +76,9 @@ std::string summary_of(const Attempt& attempt) {
                                     : attempt.is_undecided()       ? ""
                                                                    : "recorded as ",
                                     attempt.standing, meaning_of_standing(attempt.standing));
-  if (!attempt.awaited_check.empty()) {
+  if (attempt.is_undecided() && was_left_running(attempt.detail)) {
+    summary += " Its program was left running, and can act until it has ended.";
+  } else if (!attempt.awaited_check.empty()) {
     summary += fmt::format(" The external system may still act, so check it after {}.",
                            attempt.awaited_check);
   }

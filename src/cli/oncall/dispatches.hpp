@@ -35,9 +35,11 @@ bool sees_check_times(Connection& connection);
 
 // The rows `a` of ql3.dispatch_attempts for which ql3 doctor advises a release, now or later. No
 // row enters this set with a check_at in the past, so a time identifies those of one report.
+// The pattern is that of was_left_running().
 inline constexpr const char* release_candidates =
     "(a.writer_outcome = 'unknown' AND a.attempt IN (SELECT attempt FROM ql3.dispatches_open"
     "   WHERE writer_outcome = 'unknown' AND NOT conflict)"
+    "   AND coalesce(a.detail, '') NOT LIKE 'ql3:interrupted% still runs as process %'"
     " OR a.state = 'not_sent' AND a.writer_outcome = 'not_sent' AND a.obstacle IS NULL"
     "   AND a.judged_outcome IS NULL AND a.override_outcome IS NULL)";
 

@@ -15,6 +15,7 @@
 #include "client/database/abandoned_statement.hpp"
 #include "client/database/error_observer.hpp"
 #include "client/database/libpq_connect.hpp"
+#include "client/database/session_jit.hpp"
 #include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
 #include "client/input/transcoder.hpp"
@@ -118,6 +119,20 @@ struct Connection::Link {
       may_cancel = !Result(exchange(owner, standbys, {}, until)).text(0, 0).empty();
     }
     owner.link_->may_cancel = may_cancel;
+    if (sessions_avoid_jit) turn_jit_off(owner, until);
+  }
+
+  static void turn_jit_off(Connection& owner, Clock::Time until) {
+    constexpr const char* statement =
+        "SELECT pg_catalog.set_config('jit', 'off', false)"
+        " WHERE pg_catalog.pg_backend_pid() OPERATOR(pg_catalog.=) $1::integer";
+    const Parameter announced[] = {std::to_string(PQbackendPID(owner.link_->connection))};
+    try {
+      exchange(owner, statement, announced, until);
+    } catch (const StoreError&) {
+      // A role that may not call set_config only gets slower queries.
+      if (!owner.link_) throw;
+    }
   }
 
   // Patroni names a standby while sessions are open. Asking only now would not do, because the

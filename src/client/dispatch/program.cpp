@@ -17,6 +17,7 @@
 
 #include "client/base/process.hpp"
 #include "client/input/files.hpp"
+#include "core/dispatch_result.hpp"
 
 extern char** environ;
 
@@ -102,7 +103,7 @@ CallResult run_program(const ProgramOptions& options, const DispatchStop& stop,
     // A listener that fails must not cost the result.
   }
   if (!wait_for_end(child, stop.detaching)) {
-    return {outcome::unknown, fmt::format("{} still runs as process {}", program, child), true};
+    return {outcome::unknown, fmt::format("{}{}{}", program, left_running_mark, child), true};
   }
   int status = 0;
   pid_t ended;

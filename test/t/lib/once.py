@@ -162,7 +162,9 @@ class Once:
     def recovered(self, request):
         """Recovery has come to the attempt that stands, if there is one; nobody waits until it is due."""
         def closed():
-            self.stage.ask("UPDATE ql3.dispatches SET observe_at = claimed_at WHERE request_uid = %s AND state = 'claimed'", request)
+            self.stage.ask("UPDATE ql3.dispatches SET observe_at = claimed_at - interval '1 day' "
+                           "WHERE request_uid = %s AND state = 'claimed'", request)
+            self.stage.put_off_no_longer()
             self.recover()
             return self.state(request) != "claimed"
         until(closed, "recovery")
@@ -428,10 +430,9 @@ class Once:
 
     def cancel(self, request):
         client = self.held(request)
-        for number in range(self.cancels):
-            before = client.said()
-            client.signal(signal.SIGINT)
-            until(lambda seen=before, last=number + 1 == self.cancels: last or client.said() != seen, "its word on the first")
+        client.signal(signal.SIGINT)
+        if self.cancels > 1:  # signals in quick succession count as one
+            until(lambda: client.signal(signal.SIGINT) or client.process.poll() is not None, "a later signal to end it", pause=0.2)
         client.process.wait(DEADLINE)
 
     def cancelled(self):
@@ -447,6 +448,9 @@ class Once:
         self.let_go()
         operator.wait(100, request)
         operator.follow_advice(request)
+        if self.cancels > 1:
+            same(self.state(request), "claimed", "no release is advised for a program that was left running")
+            self.stage.ask("SELECT ql3.ql3_dispatch_release(attempt, 'it has ended') FROM ql3.dispatches WHERE request_uid = %s", request)
         same((self.run(request), self.calls(request)), ("done", 2), "cancelled without an effect: it is sent again after observe_after")
 
     def cancelled_at_every_step(self):
