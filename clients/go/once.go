@@ -34,7 +34,8 @@ type Request struct {
 	// Action is what is done, and Arguments how: a struct or map that becomes a JSON object. A repeat with others is a [StatusConflict].
 	Action    string
 	Arguments any
-	// ObserveAfter is how long after our last sign of life others may look what has come of it. 5 minutes if zero.
+	// ObserveAfter is the time without a heartbeat after which the outcome counts as unknown, and from an unknown outcome
+	// until a release is advised. Keep it above the provider's longest delay. 5 minutes if zero.
 	ObserveAfter time.Duration
 	// Deadline is how long the permission to act may take; then nothing is done. 30 seconds if zero. It doesn't bound the action.
 	Deadline time.Duration

@@ -48,9 +48,12 @@ func OnceJSON[T any](ctx context.Context, db *pgxpool.Pool, request Request, act
 	return value, result, err
 }
 
-// warnIfErrorResponse recognizes the responses of generated API clients. An *http.Response counts as unfinished work.
+// warnIfErrorResponse recognizes false, and the responses of generated API clients. An *http.Response counts as unfinished work.
 func warnIfErrorResponse(ctx context.Context, request Request, value any) {
 	defer func() { _ = recover() }() // The value may be a nil pointer, and its success must still be stored.
+	if accepted, ok := value.(bool); ok && !accepted {
+		slog.WarnContext(ctx, "ql3: false is stored as a success; return NotSent or Failed instead", "request", request.UID, "item", request.Item)
+	}
 	if response, ok := value.(interface{ StatusCode() int }); ok && response.StatusCode() >= 400 {
 		slog.WarnContext(ctx, "ql3: an error response is stored as a success; return NotSent or Failed instead",
 			"request", request.UID, "item", request.Item, "status", response.StatusCode())

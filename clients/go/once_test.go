@@ -200,6 +200,18 @@ type response struct{ Status int }
 
 func (r *response) StatusCode() int { return r.Status }
 
+func TestFalseWarns(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	pool := openPool(t, 1)
+	for _, value := range []bool{true, false} {
+		_, _, err := OnceJSON(t.Context(), pool, newRequest(), returning(value, nil))
+		expect(t, err, nil)
+		expect(t, strings.Contains(logged.String(), "stored as a success"), !value)
+	}
+}
+
 func TestErrorResponseWarns(t *testing.T) {
 	var logged strings.Builder
 	defer log.SetOutput(log.Writer())

@@ -34,8 +34,10 @@ class PidProbe final : public ql3::Probe {
 
   ql3::ProbeAnswer judge(const ql3::Target& target, const ql3::ProbeCall&) override {
     const auto source = nlohmann::json::parse(target.source.value_or("{}"));
+    if (!source.contains("host"))
+      throw std::runtime_error("the source has no column host, or the row is too large");
     // With a host, the answer leaves the job's next check to the supervisor of that host.
-    const auto named = source.value("host", nlohmann::json());
+    const auto& named = source.at("host");
     const std::string host = named.is_null() ? "" : named.get<std::string>();
     if (!host.empty() && host != this_host())
       return {ql3::Verdict::unknown,

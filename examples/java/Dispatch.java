@@ -126,7 +126,7 @@ public final class Dispatch {
           return query(sql, values);
         } catch (SQLException e) {
           if (storesOutcome && "22023".equals(e.getSQLState())) return new String[] {""}; // Before 1.6.0, there is no "interrupted".
-          boolean isTransient = e.getSQLState() == null || e.getSQLState().matches("(01|08|25006|40|53|55|57|58).*");
+          boolean isTransient = e.getSQLState() == null || e.getSQLState().matches("(01|08|25006|25P04|40|53|55|57|58).*");
           if (!storesOutcome && (!isTransient || interrupted || System.nanoTime() - begin > MINUTE * 1e6)) throw e;
           System.err.println("ql3: retrying after: " + e.getMessage());
         }

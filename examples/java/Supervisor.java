@@ -12,9 +12,9 @@ import java.util.*;
  */
 public final class Supervisor {
   /** Moved, or refused for the moment: nothing was done, the same call may be repeated. */
-  private static final Set<String> AGAIN = Set.of("25006", "40001", "40P01", "53300", "55P03", "57P01", "57P02", "57P03");
+  private static final String AGAIN = "(25006|25P04|40|53|55P03|57).*";
   /** Jobs that have failed before go last, because they may be slow again. */
-  private static final String CLAIM = "SELECT id, version, source->>'pid', nullif(source->>'host', '')"
+  private static final String CLAIM = "SELECT id, version, source->>'pid', nullif(source->>'host', ''), source->'host'"
       + " FROM ql3.ql3_claim(?, 16, '30 s', ?, '{job}') ORDER BY failure_count, lost_at";
   /** The last argument leaves the job's next check to the supervisor of its host. */
   private static final String SETTLE = "SELECT result FROM ql3.ql3_settle_page(?, ?, '{job}', ARRAY[?::text], ARRAY[?::bigint],"
@@ -52,7 +52,7 @@ public final class Supervisor {
         return once(sql, values);
       } catch (SQLException e) {
         boolean lost = e.getSQLState() == null || e.getSQLState().startsWith("08");
-        if (!(lost || AGAIN.contains(e.getSQLState())) || System.nanoTime() > end) throw e;
+        if (!(lost || e.getSQLState().matches(AGAIN)) || System.nanoTime() > end) throw e;
         if (connection != null) connection.close();
         connection = null;
       }
@@ -80,7 +80,8 @@ public final class Supervisor {
         boolean isLocal = job[3] == null || job[3].equals(here);
         String verdict = "unknown", note = isLocal ? null : "the worker is on another host";
         try {
-          if (isLocal) verdict = probe((String) job[2]);
+          if (job[4] == null) note = "the source has no column host, or the row is too large";
+          else if (isLocal) verdict = probe((String) job[2]);
         } catch (IOException | RuntimeException e) {
           note = e.toString();
         }

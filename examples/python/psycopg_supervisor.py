@@ -13,7 +13,7 @@ import uuid
 
 import psycopg
 
-AGAIN = {"55P03", "40001", "40P01"}  # refused for the moment, nothing was done
+AGAIN = ("08", "25006", "25P04", "40", "53", "55P03", "57")  # the SQLSTATEs and classes of temporary errors
 HOST = socket.gethostname()
 # Jobs that have failed before go last, because they may be slow again.
 CLAIM = """SELECT id, version, source, nullif(source->>'host', '') FROM ql3.ql3_claim(%s, 16, '30 s', %s, '{job}')
@@ -40,12 +40,13 @@ class Database:
         while True:
             try:
                 return self.once(statement, *values)
-            except (psycopg.OperationalError, psycopg.InterfaceError) as error:
-                lost = self.connection is None or self.connection.closed
-                if not (lost or error.sqlstate in AGAIN) or time.monotonic() > end:
+            except psycopg.Error as error:
+                lost = self.connection.closed if self.connection else isinstance(error, psycopg.OperationalError)
+                if not (lost or (error.sqlstate or "").startswith(AGAIN)) or time.monotonic() > end:
                     raise
-                if lost:
-                    self.connection = None
+                if not lost:
+                    self.connection.close()  # another server may be the primary by now
+                self.connection = None
             time.sleep(pause)
             pause = min(2 * pause, 5.0)
 
@@ -63,6 +64,8 @@ def probe(source):
 
 def check(source, host):
     """Returns the verdict, the delay until the next check, and a note."""
+    if "host" not in (source or {}):
+        return "unknown", "10 s", "the source has no column host, or the row is too large"
     if host not in (None, HOST):
         return "unknown", "0 s", "the worker is on another host"
     try:

@@ -63,7 +63,8 @@ def once(
     action         the name of the action; a repeat with another action or other `arguments` is a conflict
     run            the action; an async function makes once() awaitable. Its return value is stored as JSON
     failed_on      the exceptions that prove that the action had no effect; any other leaves the outcome unknown
-    observe_after  seconds without a heartbeat after which the outcome counts as unknown
+    observe_after  seconds without a heartbeat after which the outcome counts as unknown, and from an unknown outcome
+                   until a release is advised; keep it above the provider's longest delay
     deadline       seconds allowed for obtaining the permit; does not limit the action
 
     An exception from `run` is raised again after the outcome is stored. Only NotSent lets a retry call the action again.

@@ -132,6 +132,8 @@ class Call:
             self.outcome = Outcome("succeeded", encode_result(self.value), self.value)
             if status := _error_status(self.value):
                 log.warning("%s returned HTTP %d, which is stored as a success; raise NotSent or Failed instead", self.attempt.key, status)
+            elif self.value is False:
+                log.warning("%s returned False, which is stored as a success; raise NotSent or Failed instead", self.attempt.key)
         return self.outcome
 
     def _declared_outcome(self, error: Exception, started_ns: int) -> str:

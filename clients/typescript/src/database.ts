@@ -18,7 +18,7 @@ export interface Statement {
 
 /** Whether a retry can help: a lost connection, a connection limit, a failover, a full disk. */
 export function isTransient(error: unknown): boolean {
-  return /^(08|25006|40|53|55|57|58)/.test(sqlstateOf(error) ?? "08");
+  return /^(08|25006|25P04|40|53|55|57|58)/.test(sqlstateOf(error) ?? "08");
 }
 
 export function checkRange(name: string, value: number, least: number, most: number): number {

@@ -100,8 +100,9 @@ async function perform(call: Call, attempt: Attempt, action: Action<unknown>, di
   }
   clearInterval(heartbeat);
   const status = errorStatusOf(value);
-  if (status !== undefined) {
-    call.database.warn(`${call.key.join(" / ")} returned HTTP ${status}, which is stored as a success; throw NotSent or Failed instead`);
+  if (status !== undefined || value === false) {
+    const returned = status === undefined ? "false" : `HTTP ${status}`;
+    call.database.warn(`${call.key.join(" / ")} returned ${returned}, which is stored as a success; throw NotSent or Failed instead`);
   }
   const detail = encodeResult(discardsResult ? null : value);
   await withGrace(attempt.settle("succeeded", detail), signal);

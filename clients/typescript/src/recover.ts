@@ -62,11 +62,18 @@ export async function recover<Source>(database: Database, kind: string, probe: P
     if (unreadable) throw new SourceUnreadable(`cannot read the source of kind ${kind}: ${unreadable[0]}`);
   }
 
+  const probeHere: Probe<Source> = (job, signal) => {
+    // Without its host, the PID of another host's worker would look dead.
+    if (hostColumn !== undefined && !Object.hasOwn(job.source as object, hostColumn)) {
+      throw new Error(`the source has no column ${hostColumn}, or the row is too large`);
+    }
+    return probe(job, signal);
+  };
   const probed = claimed.map(([version, json]) => {
     const job = JSON.parse(quoteLargeIntegers(String(json))) as Job<Source>;
     const host = hostColumn === undefined ? null : String((job.source as Record<string, string | number | null>)[hostColumn] ?? "") || null;
     const isLocal = host === null || `${owner}:`.startsWith(`${host}:`);
-    const probing = runProbe(isLocal ? probe : rejectOtherHost, job, probeTimeoutSeconds);
+    const probing = runProbe(isLocal ? probeHere : rejectOtherHost, job, probeTimeoutSeconds);
     return { id: job.id, version, host, due: isLocal ? delay : "0 s", probing };
   });
   // One at a time, so that transitions neither wait for each other nor take the whole pool.

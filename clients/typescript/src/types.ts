@@ -16,7 +16,10 @@ export interface Key {
 
 export interface OnceOptions {
   signal?: AbortSignal;
-  /** The time without a heartbeat after which the caller counts as gone. Default 300. */
+  /**
+   * The time without a heartbeat after which the caller counts as gone, and from an unknown outcome until a release is advised.
+   * Keep it above the provider's longest delay. Default 300.
+   */
   observeAfterSeconds?: number;
   /** How long to try for a permit. It does not limit the action. Default 30. */
   deadlineSeconds?: number;
@@ -60,7 +63,10 @@ export interface RecoverOptions {
   recheckSeconds?: number;
   /** The supervisor's name in ql3's history. The default has the host and the process ID. */
   owner?: string;
-  /** The source's column with the worker's host. Only a supervisor whose owner begins with `HOST:` probes the job. */
+  /**
+   * The source's column with the worker's host. Only a supervisor whose owner begins with `HOST:` probes the job.
+   * NULL means this host. If `source` lacks the column, the verdict is `unknown`.
+   */
   hostColumn?: string;
 }
 

@@ -47,10 +47,10 @@ test("a result survives a database encoding that lacks its characters", async ()
 test("an error response is stored as a success, with a warning", async () => {
   const warnings = [];
   const client = new Ql3(DATABASE, { warn: (text) => warnings.push(text) });
-  for (const value of [new globalThis.Response(null, { status: 204 }), { status: 500 }, null, new globalThis.Response(null, { status: 429 })]) {
+  for (const value of [new globalThis.Response(null, { status: 204 }), { status: 500 }, null, 0, false, new globalThis.Response(null, { status: 429 })]) {
     await client.once(newKey(), () => value, { discardResult: true });
   }
-  assert.deepEqual(warnings.map((text) => /HTTP \d+/.exec(text)?.[0]), ["HTTP 429"]);
+  assert.deepEqual(warnings.map((text) => /HTTP \d+|false/.exec(text)?.[0]), ["false", "HTTP 429"]);
   client.close();
 });
 

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"regexp"
 	"syscall"
 	"time"
 
@@ -26,18 +27,19 @@ type job struct {
 	Version int64
 	Source  []byte
 	Host    string
+	HasHost bool
 }
 
 // Jobs that have failed before go last, because they may be slow again.
-const claim = `SELECT id, version, source, coalesce(source->>'host', '') FROM ql3.ql3_claim($1, 16, '30 s', $2, '{job}')
-	ORDER BY failure_count, lost_at`
+const claim = `SELECT id, version, source, coalesce(source->>'host', ''), coalesce(source ? 'host', false)
+	FROM ql3.ql3_claim($1, 16, '30 s', $2, '{job}') ORDER BY failure_count, lost_at`
 
 // The last argument leaves the job's next check to the supervisor of its host.
 const settle = `SELECT result FROM ql3.ql3_settle_page($1, $2, '{job}', ARRAY[$3], ARRAY[$4::bigint], ARRAY[$5],
 	ARRAY[$6::text::interval], ARRAY[nullif($7, '')], ARRAY[nullif($8, '')])`
 
 // The server is ending or has moved, or refuses for the moment: nothing was done.
-var passing = map[string]bool{"25006": true, "40001": true, "40P01": true, "53300": true, "55P03": true, "57P01": true, "57P02": true, "57P03": true}
+var passing = regexp.MustCompile("^(08|25006|25P04|40|53|55P03|57)")
 
 // ask gets the rows of one statement: no transaction is open while a probe looks. Where the answer was lost it asks again, as it
 // was: ql3 knows the call by its token, and answers the same.
@@ -51,9 +53,10 @@ func ask[T any](db *pgxpool.Pool, to pgx.RowToFunc[T], statement string, values 
 			return page
 		}
 		var refused *pgconn.PgError // anything else came from the way there
-		if errors.As(err, &refused) && !passing[refused.Code] || time.Now().After(end) {
+		if errors.As(err, &refused) && !passing.MatchString(refused.Code) || time.Now().After(end) {
 			log.Fatal(err)
 		}
+		db.Reset() // another server may be the primary by now
 	}
 }
 
@@ -83,7 +86,9 @@ func main() {
 		}
 		for _, j := range batch {
 			verdict, delay, note := "unknown", "10 s", ""
-			if j.Host != "" && j.Host != here {
+			if !j.HasHost {
+				note = "the source has no column host, or the row is too large"
+			} else if j.Host != "" && j.Host != here {
 				delay, note = "0 s", "the worker is on another host"
 			} else if found, err := probe(j.Source); err != nil {
 				note = err.Error()

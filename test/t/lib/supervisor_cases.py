@@ -15,7 +15,8 @@ OWNER = f"{HOST}:alpha"
 class SupervisorCases:
     def supervises(self):
         for case in (self.judges, self.is_fenced, self.loses_replies, self.transition_fails, self.failed_job_goes_last, self.row_is_busy,
-                     self.job_is_elsewhere, self.process_is_hidden, self.row_is_invalid, self.source_is_dropped, self.server_restarts):
+                     self.job_is_elsewhere, self.host_is_missing, self.call_is_refused,
+                     self.process_is_hidden, self.row_is_invalid, self.source_is_dropped, self.server_restarts):
             case()
 
     def judges(self):
@@ -118,11 +119,11 @@ class SupervisorCases:
         self.jobs(far=GONE, orphan=GONE, odd=GONE, near=GONE, lives=os.getpid())
         self.ask("""UPDATE jobs SET host = CASE id WHEN 'far' THEN 'far.example' WHEN 'orphan' THEN 'gone.example'
                                                   WHEN 'odd' THEN 'no host''s name' ELSE %s END""", HOST)
-        for _ in range(2):
+        for state in ("unchecked", "alive"):
             code, said = self.run(self.supervisor, "alpha")
             ok(code == 0, "jobs of other hosts do not end the supervisor", said)
             same(self.stage.control("far", "failure_count"), 0, "such a job counts no failure")
-            has(self.value("SELECT reason FROM ql3.ql3_jobs('job', 'far')"), "another host", "its reason is shown")
+            same(self.value("SELECT state FROM ql3.ql3_jobs('job', 'far')"), state, f"and is {state}")
             claimed = self.ask("SELECT id, token, version FROM ql3.ql3_claim('far.example:1', kinds => '{job}')")
             same([job for job, _, _ in claimed], ["far"], "the supervisor of its host gets it at once, and no other job")
             for claim in claimed:
@@ -132,7 +133,30 @@ class SupervisorCases:
         self.ask("""UPDATE ql3.run_recovery_controls SET due_at = now() - interval '11 s', next_claim_at = now() - interval '11 s',
                            failure_count = 0 WHERE id IN ('orphan', 'odd')""")
         self.run(self.supervisor, "alpha")
-        same([self.stage.control(job, "failure_count") for job in ("orphan", "odd")], [1, 1], "a host without a supervisor is a failure")
+        same([self.stage.control(job, "failure_count") for job in ("orphan", "odd")], [0, 0], "a host without a supervisor is no failure")
+        self.ask("UPDATE ql3.judgements SET judged_at = judged_at - interval '5 min'")
+        has(self.value("SELECT reason FROM ql3.ql3_jobs('job', 'orphan') WHERE state = 'unknown'"), "gone.example", "it is named after 5 minutes")
+
+    def host_is_missing(self):
+        for cause, column, host in (("another name", "hostname", "far.example"), ("a large row", "host", "x" * 9000)):
+            self.jobs(far=GONE)
+            self.ask("UPDATE jobs SET host = %s", host)
+            self.ask(f"ALTER VIEW lost_jobs RENAME host TO moved; ALTER VIEW lost_jobs RENAME moved TO {column}")
+            self.run(self.supervisor, "alpha")
+            same(self.ask("SELECT state, reason ~ 'no column host' FROM ql3.ql3_jobs('job')"), [("unknown", True)],
+                 f"a job whose host is missing because of {cause} is unknown")
+            self.ask(f"ALTER VIEW lost_jobs RENAME {column} TO moved; ALTER VIEW lost_jobs RENAME moved TO host")
+
+    def call_is_refused(self):
+        self.jobs(a=GONE)
+        self.ask("""CREATE SEQUENCE refusals;
+                    CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+                    DECLARE code text := ('{57014,25006,53200}'::text[])[nextval('public.refusals')];
+                    BEGIN IF code IS NOT NULL THEN RAISE USING ERRCODE = code, SCHEMA = 'ql3', CONSTRAINT = 'read_only'; END IF; RETURN NEW; END $$;
+                    CREATE TRIGGER refuse BEFORE INSERT ON ql3.judgements FOR EACH ROW EXECUTE FUNCTION refuse()""")
+        code, said = self.run(self.supervisor, "alpha")
+        ok((code, self.stage.statuses(), self.value("SELECT last_value FROM refusals")) == (0, {"a": "lost"}, 4), "it repeats temporary errors", said)
+        self.ask("DROP FUNCTION refuse CASCADE; DROP SEQUENCE refusals")
 
     def process_is_hidden(self):
         """/proc does not show the worker, as under hidepid=2."""
