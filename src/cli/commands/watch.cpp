@@ -77,6 +77,19 @@ void log_watched(const ConnectionOptions& queue, const std::vector<std::string>&
   log::info("watching {} in {}", fmt::join(kinds, ", "), describe_database(connection));
 }
 
+// A watcher may have better evidence than the wrappers, pauses of its own, or a rate limit.
+void take_over(const WatchOptions& options, const std::vector<std::string>& kinds) {
+  Connection queue(connection_to(options.setup.database));
+  for (const SourceName& source : sources_of_wrappers(queue)) {
+    if (std::ranges::count(kinds, source.kind) == 0) continue;
+    take_from_wrappers(queue, source);
+    log::warn(
+        "{}: from now on only a watcher recovers this queue; \"ql3 setup --no-watcher\" returns it "
+        "to the wrappers",
+        source.kind);
+  }
+}
+
 int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName>& names) {
   SuperviseOptions& supervising = options.supervise;
   const ConnectionOptions queue = connection_to(options.setup.database, "ql3 watch");
@@ -121,7 +134,8 @@ int supervise_through_bridge(WatchOptions& options, const std::vector<SourceName
                                  [&] { return synchronizer.has_unmirrored_jobs(); },
                                  std::bind_front(&Synchronizer::is_detached, &synchronizer),
                                  &notices, std::bind_front(&Bridge::stop_overdue, &bridge),
-                                 std::bind_front(&Bridge::take_delivery, &bridge)});
+                                 std::bind_front(&Bridge::take_delivery, &bridge),
+                                 [&] { take_over(options, supervising.kinds); }});
 }
 
 // An extension that was installed later knows nothing of the holds that watchers have stored.
@@ -152,19 +166,6 @@ FoundQueues find_queues(const WatchOptions& options) {
     upgrade_shared_objects(options.setup);
   }
   return {bridged, set_up_sources(options.setup, bridged)};
-}
-
-// A watcher may have better evidence than the wrappers, pauses of its own, or a rate limit.
-void take_over(const WatchOptions& options, const std::vector<std::string>& kinds) {
-  Connection queue(connection_to(options.setup.database));
-  for (const SourceName& source : sources_of_wrappers(queue)) {
-    if (std::ranges::count(kinds, source.kind) == 0) continue;
-    take_from_wrappers(queue, source);
-    log::warn(
-        "{}: from now on only a watcher recovers this queue; \"ql3 setup --no-watcher\" returns it "
-        "to the wrappers",
-        source.kind);
-  }
 }
 
 // The events would otherwise be missed in silence.
@@ -215,7 +216,6 @@ int watch_queues(WatchOptions options) {
   exit_when_locked_out();
   if (bridged) {
     supervising.kinds = kinds;
-    take_over(options, kinds);
     return supervise_through_bridge(options, sources);
   }
   log::info("using the ql3 extension in the queue's database");

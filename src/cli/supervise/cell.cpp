@@ -118,6 +118,7 @@ Cell::Cell(int number, const std::string& dsn, const SuperviseOptions& options,
                stores.take_delivery, listener(prefix_)),
       progress_(listener(prefix_)),
       has_unlisted_jobs_(stores.has_unlisted_jobs),
+      take_over_(stores.take_over),
       detached_(std::bind_front(&PgSurveyStore::attached_kinds, &surveys_), stores.is_detached,
                 listener(prefix_)),
       overruns_(stores.stop_overdue ? stores.stop_overdue
@@ -172,6 +173,7 @@ void Cell::first_look() {
   candidates_.observe(1, supervisor_->kinds(), first_look_limit);
   for (const auto& [kind, timer] : loss_timers_) timer->recall(connection, kind, first_look_limit);
   if (!is_bridged_) log::info("{}connected to {}", prefix_, describe_database(connection));
+  if (take_over_) take_over_();
   presence_.start(duties_, is_for_good());
   for (const Presence::Duty& duty : duties_) {
     const bool is_custom = probes_.custom.find(duty.kind) != nullptr;

@@ -48,6 +48,8 @@ struct CellStores {
   FateNotices* notices = nullptr;
   OverrunCheck::StopOverdue stop_overdue = {};
   TakeDelivery take_delivery = {};
+  // The last step of the start. It may be repeated, and may throw StoreError.
+  std::function<void()> take_over = {};
 };
 
 // A cell shares nothing with the others, so that a slow or broken one holds up nobody.
@@ -103,6 +105,7 @@ class Cell {
   // Reports a pass whose outcomes had not arrived when it ended.
   std::function<void()> held_pass_;
   const std::function<bool()> has_unlisted_jobs_;
+  const std::function<void()> take_over_;
   std::vector<std::string> kinds_;
   DetachedKinds detached_;
   OverrunCheck overruns_;
