@@ -65,15 +65,35 @@ bool changes_dispatch_kind(const CLI::App& command) {
   return false;
 }
 
-// Empty if the default database exists. A server that is starting, full or slow still counts.
-std::string default_connection_failure() {
+// An operator's command on jobs has nothing to do in a database without ql3, whereas ql3 attach
+// could mean it, and a check of dispatch must describe the database that dispatch uses.
+bool operates_on_jobs(const CLI::App& command) {
+  const CLI::Option* const purpose = command.get_option_no_throw("--for");
+  if (purpose != nullptr && purpose->count() > 0 &&
+      input::same_name(purpose->results().back(), "dispatch"))
+    return false;
+  const auto names = {"audit",   "explain", "park",   "pause", "ready",
+                      "release", "resume",  "status", "top",   "workers"};
+  return std::ranges::count(names, command.get_name()) > 0 && !changes_dispatch_kind(command);
+}
+
+// Why libpq's default database is not the right one, or an empty string. A server that is starting,
+// full or slow still counts, and so does one that is down if a variable names it.
+std::string default_database_fault(bool needs_ql3) {
+  const bool is_named = libpq_environment_selects_database();
+  if (is_named && !needs_ql3) return {};
   ConnectionOptions options = connection_to({});
   options.read_write = false;
   try {
-    Connection(options).query("SELECT 1", {}, act_limit);
+    const Result has_ql3 = Connection(options).query(
+        "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension WHERE extname = 'ql3')"
+        " OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE relname = 'ql3_watch_sources')",
+        {}, act_limit);
+    if (needs_ql3 && !has_ql3.boolean(0, 0)) return "database has no ql3";
   } catch (const StoreError& error) {
     const bool is_slow = error.word() == failure_word::timeout;
-    if (error.code() == StoreCode::unreachable && !is_slow) return error.what();
+    if (error.code() == StoreCode::unreachable && !is_slow && !is_named)
+      return fmt::format("failed ({})", error.what());
   }
   return {};
 }
@@ -100,8 +120,8 @@ void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
   }
   if (use != DatabaseUrl::fallback && use != DatabaseUrl::fallback_for_jobs) return;
   if (use == DatabaseUrl::fallback_for_jobs && changes_dispatch_kind(command)) return;
-  const std::string failure =
-      libpq_environment_selects_database() ? "" : default_connection_failure();
+  const bool is_operator = operates_on_jobs(command);
+  const std::string failure = default_database_fault(is_operator);
   if (failure.empty()) {
     if (!differs_from_default(url)) return;
     log::warn(
@@ -109,8 +129,9 @@ void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
         "do; QL3_DSN overrides both");
     return;
   }
-  log::warn("using DATABASE_URL, because QL3_DSN is not set and libpq's default failed ({})",
-            failure);
+  log::Rank rank = log::Rank::warn;
+  if (is_operator) rank = libpq_environment_selects_database() ? log::Rank::info : log::Rank::debug;
+  log::write(rank, "using DATABASE_URL, because QL3_DSN is not set and libpq's default " + failure);
   dsn->add_result(url);
   dsn->run_callback();
 }

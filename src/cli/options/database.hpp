@@ -12,7 +12,8 @@ namespace ql3::cli {
 CLI::Option* add_dsn_option(CLI::App& app, std::string& into);
 
 // For the recovery commands of version 1.0: sets --dsn to DATABASE_URL if nothing else is
-// configured and libpq's default connection fails. main() calls it with the parsed subcommand.
+// configured and libpq's default connection fails. An operator's command also does if that database
+// has no ql3. main() calls it with the parsed subcommand.
 void apply_database_url_fallback(CLI::App& command, DatabaseUrl use);
 
 }  // namespace ql3::cli
