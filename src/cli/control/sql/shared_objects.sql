@@ -48,7 +48,8 @@ CREATE UNLOGGED TABLE IF NOT EXISTS @home@.ql3_watch_reports (
   PRIMARY KEY (kind, watcher)
 );
 
--- The requeues of the last 30 days.
+-- The requeues of the last 30 days. Since revision 4, the evidence has the key "fate": requeued or
+-- failed. A new column would stop a logical subscriber.
 CREATE TABLE IF NOT EXISTS @home@.ql3_watch_history (
   entry       bigint PRIMARY KEY,
   kind        text NOT NULL,
@@ -138,11 +139,14 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   job record;
   changed boolean;
+  fate text;
+  reports_failures boolean;  -- a custom transition may fail a job without saying so
   requeues jsonb[] := '{}';
 BEGIN
   -- A new hold waits for this lock, so no verdict is applied after the hold has committed.
   LOCK TABLE @home@.ql3_watch_holds IN ROW SHARE MODE;
-  IF NOT EXISTS (SELECT FROM @home@.ql3_watch_sources WHERE kind = job_kind) THEN
+  SELECT is_preset INTO reports_failures FROM @home@.ql3_watch_sources WHERE kind = job_kind;
+  IF NOT FOUND THEN
     RAISE 'kind % was detached', job_kind;
   END IF;
   SET CONSTRAINTS ALL IMMEDIATE;
@@ -176,6 +180,11 @@ BEGIN
       END;
     END IF;
     IF result = 'applied' THEN
+      fate := CASE WHEN error = 'discarded' THEN 'failed' WHEN reports_failures THEN 'requeued' END;
+      IF fate IS NOT NULL THEN
+        job.whole := job.whole || jsonb_build_object(
+          'evidence', coalesce(job.evidence, '{}') || jsonb_build_object('fate', fate));
+      END IF;
       requeues := array_append(requeues, job.whole);
     END IF;
     RETURN NEXT;

@@ -19,11 +19,14 @@ namespace {
 struct PastWorker {
   std::string tag;
   std::string name;
+  std::string host;
 };
 
 // History keeps only the evidence of a conclusion, and `ql3 explain` shows its summary.
-ProbeAnswer incarnation_ended(const std::string& reason, nlohmann::json evidence) {
+ProbeAnswer incarnation_ended(const PastWorker& worker, const std::string& reason,
+                              nlohmann::json evidence) {
   evidence["summary"] = reason;
+  if (!worker.host.empty()) evidence["host"] = worker.host;
   return {Verdict::not_running, Why::none, reason, evidence.dump()};
 }
 
@@ -37,11 +40,12 @@ ProbeAnswer observed_wrapper_exit(const PastWorker& worker, std::optional<int> s
     evidence["exit_status"] = WEXITSTATUS(*status);
     reason += " with status " + std::to_string(WEXITSTATUS(*status));
   }
-  return incarnation_ended(reason, evidence);
+  return incarnation_ended(worker, reason, evidence);
 }
 
 ProbeAnswer observed_child_exit(const PastWorker& worker) {
   return incarnation_ended(
+      worker,
       "ql3 run observed that the job's process exited, while worker " + worker.name +
           " kept running",
       {{"incarnation", worker.tag}, {"ended", "child_exited"}, {"observed", true}});
@@ -50,7 +54,8 @@ ProbeAnswer observed_child_exit(const PastWorker& worker) {
 ProbeAnswer inferred_lease_expiry(const PastWorker& worker) {
   const nlohmann::json evidence = {
       {"incarnation", worker.tag}, {"ended", "expired"}, {"observed", false}};
-  return incarnation_ended("the lease of worker " + worker.name +
+  return incarnation_ended(worker,
+                           "the lease of worker " + worker.name +
                                " expired; it is assumed to be dead or frozen, provided that its "
                                "kernel and clock kept running",
                            evidence);
@@ -75,7 +80,7 @@ ProbeAnswer presumed_death(const PastWorker& worker, const Silence& silence) {
   }
   if (!silence.rule.empty()) evidence["rule"] = ascii_text(clean_text(silence.rule, 20));
   evidence["presumption"] = reason;
-  return incarnation_ended(fmt::format("worker {} {}", worker.name, reason), evidence);
+  return incarnation_ended(worker, fmt::format("worker {} {}", worker.name, reason), evidence);
 }
 
 // Whether the job will recover by itself, and otherwise what it needs.
@@ -144,7 +149,7 @@ std::optional<Evidence> incarnation_evidence(const Worker& worker) {
   if (worker.incarnation.empty()) return std::nullopt;
   const std::string tag = ascii_text(clean_text(worker.incarnation, 100));
   const std::string host = ascii_text(clean_text(worker.wrapper_host, 100));
-  const PastWorker past{tag, host.empty() ? tag : tag + " on " + host};
+  const PastWorker past{tag, host.empty() ? tag : tag + " on " + host, host};
   const std::string& state = worker.incarnation_state;
   if (state == "exited") {
     return Evidence{Sign::wrapper_exit, observed_wrapper_exit(past, worker.incarnation_status)};
