@@ -120,7 +120,10 @@ int act(const DatabaseOptions& options, const char* statement,
         std::span<const Parameter> parameters, std::string_view good) {
   Connection connection(connection_to(options));
   const Result result = connection.query(statement, parameters, act_limit);
-  const std::string word(result.rows() == 1 ? result.text(0, 0) : std::string_view());
+  return report_act(options, result.rows() == 1 ? result.text(0, 0) : std::string_view(), good);
+}
+
+int report_act(const DatabaseOptions& options, std::string_view word, std::string_view good) {
   answer(options, word);
   if (word == "stale") {
     log::warn("stale: it changed meanwhile or does not exist; check it with ql3 explain");

@@ -50,9 +50,6 @@ enum class UnderWatch {
 struct DatabaseUse {
   DatabaseUrl url;
   UnderWatch under_watch;
-  // It reads or changes a queue that the wrappers recover in that queue's database, and so needs
-  // no private server for it.
-  bool serves_wrappers = false;
 };
 
 inline constexpr DatabaseUse named_database_only{DatabaseUrl::ignored, UnderWatch::direct};
@@ -132,6 +129,9 @@ bool agreed(const Consent& consent, std::string_view what);
 
 // Prints the word that a function answered.
 void answer(const DatabaseOptions& options, std::string_view word);
+
+// Prints the result of an action, and returns the exit code: done if it is `good`.
+int report_act(const DatabaseOptions& options, std::string_view word, std::string_view good);
 
 // Runs a statement that answers one word and prints it: done when the word is `good`.
 int act(const DatabaseOptions& options, const char* statement,

@@ -9,11 +9,12 @@
 #include "cli/exit_code.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/history.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
-#include "cli/oncall/unmirrored.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -36,10 +37,10 @@ struct Briefing {
   bool needs_details = false;  // only they tell the cause
 };
 
-Briefing brief_job(Connection& connection, const ExplainOptions& options) {
+Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   std::optional<oncall::Job> job;
   try {
-    job = oncall::read_job(connection, options.kind, options.id);
+    job = store.find(options.id);
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::unknown_kind && error.code() != StoreCode::not_possible) throw;
     return {options.id,
@@ -48,10 +49,10 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
             {},
             true};
   }
-  const auto loop = oncall::read_crash_loop(connection, options.kind, options.id);
+  const auto loop = oncall::read_crash_loop(store, options.id, job);
   if (!job) {
-    return {options.id, loop ? summary_of(*loop, false)
-                             : oncall::summary_of_unlisted(connection, options.kind, options.id)};
+    return {options.id,
+            loop ? summary_of(*loop, job) : oncall::summary_of_unlisted(store, options.id)};
   }
   Briefing briefing{job->id,
                     summary_of(*job),
@@ -64,19 +65,18 @@ Briefing brief_job(Connection& connection, const ExplainOptions& options) {
   if (const std::string own = own_record_text(*job); !own.empty())
     briefing.evidence.emplace_back("queue", own);
   // After a presumption, the earlier attempt may still be running. A shutdown explains a restart.
-  if (const auto last = oncall::last_recovery(connection, job->kind, job->id);
-      last && last->is_notable) {
-    briefing.evidence.emplace_back("requeued", last->text);
+  if (const auto last = oncall::last_recovery(store, job->id); last && last->is_notable) {
+    briefing.evidence.emplace_back(last->has_failed ? "failed" : "requeued", last->text());
   }
   if (job->state != "alive" && !job->advice.empty() && !job->reason.ends_with(job->advice))
     briefing.evidence.emplace_back("note", job->advice);
   if (loop && job->state != "parked") {
-    briefing.summary += " " + summary_of(*loop, true);
+    briefing.summary += " " + summary_of(*loop, job);
     briefing.suggestions.push_back(
         {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});
   }
   if (job->state == "unknown" && !job->worker.host.empty() && !job->has_live_holder &&
-      !stop_suggestion(*job) && job->worker.is_recorded() &&
+      !job->is_left_for_operator() && !stop_suggestion(*job) && job->worker.is_recorded() &&
       !job->worker.facts.silence.awaits_result()) {
     briefing.suggestions.push_back({"If the whole host is gone",
                                     "requeue",
@@ -121,67 +121,49 @@ void print_briefing(const Briefing& briefing, const std::string& dsn) {
   }
 }
 
-void print_explain_details(const std::vector<oncall::Row>& rows, bool with_sql) {
+void print_explain_details(const std::vector<oncall::Detail>& rows, bool with_sql) {
   fmt::print("\nDetails{}:\n", with_sql ? " (commands that begin with SELECT are for psql)" : "");
-  for (const oncall::Row& row : rows) {
-    fmt::print("{:<9} {}\n", row[0], printable(row[1]));
-    if (with_sql && row.has(2)) fmt::print("{:<9}   {}\n", "", printable_command(row[2]));
+  for (const oncall::Detail& row : rows) {
+    fmt::print("{:<9} {}\n", row.topic, printable(row.text));
+    if (with_sql && row.command) fmt::print("{:<9}   {}\n", "", printable_command(*row.command));
   }
 }
 
 // A pause or a halt changes what the suggested commands do.
-void print_obstacles(const std::vector<oncall::Row>& rows) {
-  for (const oncall::Row& row : rows) {
-    const std::string text = row[1];
-    if (row.has(2) && (row[0] == "halted" || row[2].starts_with("SELECT ql3.ql3_resume(")))
-      fmt::print("\n{}\n", printable(text));
+void print_obstacles(const std::vector<oncall::Detail>& rows) {
+  for (const oncall::Detail& row : rows) {
+    if (row.is_obstacle) fmt::print("\n{}\n", printable(row.text));
   }
   fmt::print("\nFor its history and ql3's internal state, add --verbose.\n");
-}
-
-// Under --control, the extension does not know which requeues the queue's database has declined.
-std::string explain_details_query(Connection& connection) {
-  std::string text = "text";
-  const std::string history = oncall::history_of(connection);
-  if (history != "ql3.history" && oncall::can_read_history(connection)) {
-    text = fmt::format(R"(
-        CASE WHEN topic = 'judged' AND NOT EXISTS (
-               SELECT FROM {} WHERE kind = $1 AND id = $2
-                  AND text ~ (', concluded, version ' || version::text || '(:|$)'))
-             THEN pg_catalog.replace(text, ', concluded, version ', ', stale, version ')
-             ELSE text END)",
-                       history);
-  }
-  return fmt::format("SELECT topic, {}, command FROM ql3.ql3_explain($1::text, $2::text)", text);
 }
 
 int explain(const ExplainOptions& options) {
   ConnectionOptions looking = connection_to(options.database);
   looking.read_write = false;  // a standby explains too
   Connection connection(std::move(looking));
+  stores::JobStores stores(connection, options.kind);
+  oncall::JobStore& store = stores.of(options.kind);
   const std::vector<Briefing> briefings =
       options.kind == "dispatch"
           ? brief_dispatches(connection, options.id)
-          : std::vector{with_fences(brief_job(connection, options), options.kind)};
-  const std::string details_query = explain_details_query(connection);
+          : std::vector{with_fences(brief_job(store, options), options.kind)};
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const Briefing& briefing : briefings) {
-    const std::vector<oncall::Row> rows =
-        oncall::fetch(connection, details_query, {options.kind, briefing.id});
+    const std::vector<oncall::Detail> rows = store.explain(briefing.id);
     if (!options.database.json) {
       if (&briefing != &briefings.front()) fmt::print("\n");
       print_briefing(briefing, options.database.dsn);
       // The private server of ql3 watch is not the database that the user can reach with psql.
       if (options.verbose || briefing.needs_details) {
-        print_explain_details(rows, !watch::is_routed());
+        print_explain_details(rows, stores.control() != nullptr && !watch::is_routed());
       } else {
         print_obstacles(rows);
       }
       continue;
     }
-    for (const oncall::Row& row : rows) {
-      json.push_back({{"topic", row[0]}, {"text", row[1]}, {"command", nullptr}});
-      if (row.has(2)) json.back()["command"] = row[2];
+    for (const oncall::Detail& row : rows) {
+      json.push_back({{"topic", row.topic}, {"text", row.text}, {"command", nullptr}});
+      if (row.command) json.back()["command"] = *row.command;
     }
     // Last, because scripts address the other rows by position.
     json.push_back({{"topic", "summary"}, {"text", briefing.summary}, {"command", nullptr}});

@@ -1,20 +1,15 @@
 // ql3 pause and ql3 resume.
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <string>
 
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
 #include "cli/control/routing.hpp"
-#include "cli/control/wrappers.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
-#include "cli/presets/registration.hpp"
-#include "client/store_error.hpp"
-#include "core/limits.hpp"
-#include "core/utf8.hpp"
+#include "cli/stores/job_stores.hpp"
 
 namespace ql3::cli {
 
@@ -29,31 +24,6 @@ struct PauseOptions {
   bool dry_run = false;
 };
 
-bool change_in_control(const PauseOptions& options, std::string_view word) {
-  const Parameter parameters[] = {options.kind, options.reason};
-  Connection connection(connection_to(options.database));
-  const std::string statement = fmt::format("SELECT ql3.ql3_{}($1::text, $2::text)", word);
-  return connection.query(statement.c_str(), parameters, act_limit).text(0, 0) != "unchanged";
-}
-
-// The queues that the wrappers recover, and those of an extension in the same database.
-bool change_in_queue(const PauseOptions& options, std::string_view word) {
-  Connection queue(connection_to({watch::typed_dsn(options.database.dsn)}));
-  const std::vector<watch::SourceName> sources = watch::sources_of_wrappers(queue, options.kind);
-  if (!sources.empty() && !blank_fault(options.reason).empty()) {
-    throw std::invalid_argument("--reason must not be empty");
-  }
-  const std::string reason(cut_text(options.reason, note_max));
-  bool has_changed = false;
-  for (const watch::SourceName& source : sources) {
-    has_changed |= watch::set_paused(queue, source, word == "pause", reason);
-  }
-  const bool concerns_extension =
-      !watch::is_routed() && (sources.empty() || (!options.kind && presets::has_extension(queue)));
-  queue.drop();
-  return (concerns_extension && change_in_control(options, word)) || has_changed;
-}
-
 // Answers paused, resumed, or unchanged where it was so already.
 int change_pause(const PauseOptions& options, std::string_view word) {
   if (!options.kind && !options.all) throw CLI::RequiredError("KIND or --all");
@@ -62,15 +32,18 @@ int change_pause(const PauseOptions& options, std::string_view word) {
           fmt::format("{} {}", word, options.kind ? "kind " + *options.kind : "every kind"))) {
     return done;
   }
-  // A watcher on this host takes a pause also while the queue's database is down, so it comes
-  // first.
-  bool has_changed = watch::is_routed() && change_in_control(options, word);
-  try {
-    if (!watch::is_routed() || !options.kind) has_changed |= change_in_queue(options, word);
-  } catch (const StoreError& error) {
-    if (!watch::is_routed()) throw;
+  Connection connection(connection_to(options.database));
+  // A watcher on this host takes a pause also while the queue's database hangs, so that comes
+  // before the search for other kinds.
+  bool has_changed =
+      options.all && watch::is_routed() &&
+      stores::ExtensionStore(connection, {}).set_paused(word == "pause", options.reason);
+  stores::JobStores stores(connection, options.kind);
+  for (oncall::JobStore* const store : stores.all())
+    has_changed |= store->set_paused(word == "pause", options.reason);
+  if (!stores.outage().empty()) {
     log::warn("cannot {} the queues that the wrappers recover, if there are any: {}", word,
-              error.what());
+              stores.outage());
   }
   answer(options.database, has_changed ? fmt::format("{}d", word) : "unchanged");
   return done;
@@ -89,10 +62,10 @@ Run declare_pause(CLI::App& app, const char* word) {
 }
 
 const Command pause_command(Group::targets, "pause", "pause recovery for a kind of job",
-                            {DatabaseUrl::fallback_for_jobs, UnderWatch::change_at_once, true},
+                            {DatabaseUrl::fallback_for_jobs, UnderWatch::change_at_once},
                             [](CLI::App& app) { return declare_pause(app, "pause"); });
 const Command resume_command(Group::targets, "resume", "resume recovery for a kind of job",
-                             {DatabaseUrl::fallback_for_jobs, UnderWatch::change, true},
+                             {DatabaseUrl::fallback_for_jobs, UnderWatch::change},
                              [](CLI::App& app) { return declare_pause(app, "resume"); });
 
 }  // namespace

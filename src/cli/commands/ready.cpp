@@ -15,6 +15,7 @@
 #include "cli/output.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/readiness.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -27,8 +28,26 @@ struct ReadyOptions {
   std::string needed_for;
 };
 
+// Without the extension, recovery needs nothing of the server but a readable source.
+std::vector<ReadyCheck> check_shared_sources(stores::JobStores& stores) {
+  std::vector<ReadyCheck> checks;
+  for (stores::SharedStore& store : stores.shared()) {
+    const std::optional<std::string> error = store.count(1, false).unreadable;
+    checks.push_back(
+        {"source", true, !error, "recovery",
+         fmt::format("kind {}: {}", store.kind(), error.value_or("its source is readable")),
+         error ? "Run ql3 doctor." : ""});
+  }
+  checks.push_back({"dispatch_database", false, false, "dispatch",
+                    "this database has no extension, which only dispatch needs",
+                    "Run ql3 ready --for dispatch to check the database itself."});
+  return checks;
+}
+
 std::vector<ReadyCheck> ask_with_presets(Connection& connection) {
-  std::vector<ReadyCheck> checks = ask_ready(connection);
+  stores::JobStores stores(connection);
+  std::vector<ReadyCheck> checks =
+      stores.control() != nullptr ? ask_ready(connection) : check_shared_sources(stores);
   const std::vector<ReadyCheck> revisions = presets::check_revisions(connection);
   checks.insert(checks.end(), revisions.begin(), revisions.end());
   return checks;

@@ -14,7 +14,7 @@
 #include "cli/options/choice.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
-#include "client/candidates.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {
@@ -39,84 +39,25 @@ struct TargetOptions {
 struct TargetAct {
   const char* name;
   const char* good;
-  const char* statement;
 };
 
-constexpr TargetAct releasing = {
-    "release", "released", "SELECT ql3.ql3_release($1::text, $2::text, $3::bigint, $4::text)"};
-constexpr TargetAct parking = {"park", "parked",
-                               "SELECT ql3.ql3_park($1::text, $2::text, $3::bigint, $4::text)"};
+constexpr TargetAct releasing = {"release", "released"};
+constexpr TargetAct parking = {"park", "parked"};
 
-struct Found {
-  std::string id;
-  std::string version;
-  std::string state;
-  std::string detail;
-  std::string result;
-};
-
-// What is parked is read from its view, also when no source lists it; the rest as its source lists
-// it, oldest loss first.
-std::vector<Found> find(Connection& connection, const TargetOptions& options) {
-  const bool parked = options.state == "manual";
-  const char* const statement =
-      parked ? "SELECT id, version, 'manual', coalesce(reason, '') FROM ql3.parked"
-               " WHERE kind = $1::text AND $2::text = 'manual'"
-               " AND pg_catalog.strpos(coalesce(reason, ''), $3::text) > 0"
-               " ORDER BY parked_at, id LIMIT $4::integer"
-             : "SELECT id, version, state, coalesce(detail, '') FROM"
-               " ql3.ql3_observe(128, ARRAY[$1::text])"
-               " WHERE state = $2::text AND pg_catalog.strpos(coalesce(detail, ''), $3::text) > 0"
-               " LIMIT $4::integer";
-  const Parameter parameters[] = {options.kind, options.state, options.matching,
-                                  std::to_string(options.limit)};
-  const Result rows = connection.query(statement, parameters, act_limit);
-  std::vector<Found> found;
-  for (int row = 0; row < rows.rows(); ++row) {
-    found.push_back({std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
-                     std::string(rows.text(row, 2)), std::string(rows.text(row, 3)), "not done"});
-  }
-  return found;
-}
-
-void release_found(Connection& connection, const TargetOptions& options,
-                   std::vector<Found>& found) {
-  std::vector<std::string> kinds, ids, versions;
-  for (const Found& one : found) {
-    kinds.push_back(options.kind);
-    ids.push_back(one.id);
-    versions.push_back(one.version);
-  }
-  const Parameter parameters[] = {array_parameter(kinds), array_parameter(ids),
-                                  array_parameter(versions), options.reason};
-  const Result rows = connection.query(
-      "SELECT result FROM ql3.ql3_release_page($1::text[], $2::text[], $3::bigint[], $4::text)"
-      " ORDER BY ordinal",
-      parameters, act_limit);
-  for (int row = 0; row < rows.rows(); ++row) found.at(row).result = rows.text(row, 0);
-}
-
-void park_found(Connection& connection, const TargetOptions& options, std::vector<Found>& found) {
-  for (Found& one : found) {
-    const Parameter parameters[] = {options.kind, one.id, one.version, options.reason};
-    one.result = connection.query(parking.statement, parameters, act_limit).text(0, 0);
-  }
-}
-
-void print_found(const TargetOptions& options, const std::vector<Found>& found) {
+void print_found(const TargetOptions& options, const std::vector<oncall::Target>& found) {
   if (options.database.json) {
     nlohmann::ordered_json json = nlohmann::ordered_json::array();
-    for (const Found& one : found) {
+    for (const oncall::Target& one : found) {
       json.push_back({{"kind", options.kind},
                       {"id", one.id},
-                      {"version", std::stoll(one.version)},
+                      {"version", one.version},
                       {"state", one.state},
                       {"detail", one.detail},
                       {"result", one.result}});
     }
     fmt::print("{}\n", json_text(json));
   } else {
-    for (const Found& one : found) {
+    for (const oncall::Target& one : found) {
       fmt::print("{}\n", printable(fmt::format("{} {} {} (version {}, {}{}{})", one.result,
                                                options.kind, one.id, one.version, one.state,
                                                one.detail.empty() ? "" : ": ", one.detail)));
@@ -127,9 +68,8 @@ void print_found(const TargetOptions& options, const std::vector<Found>& found) 
 
 // Acts on the targets that the filter finds, at the versions they were found with. Done when each
 // answered the good word; those that changed meanwhile are stale.
-int act_on_many(const TargetOptions& options, const TargetAct& what) {
-  Connection connection(connection_to(options.database));
-  std::vector<Found> found = find(connection, options);
+int act_on_many(oncall::JobStore& store, const TargetOptions& options, const TargetAct& what) {
+  std::vector<oncall::Target> found = store.select(options.state, options.matching, options.limit);
   if (found.empty()) {
     print_found(options, found);
     log::info("no matching job of kind {} is {}", options.kind, options.state);
@@ -141,39 +81,41 @@ int act_on_many(const TargetOptions& options, const TargetAct& what) {
               fmt::format("{} these {} jobs of kind {}", what.name, found.size(), options.kind))) {
     return done;
   }
-  (&what == &releasing ? release_found : park_found)(connection, options, found);
+  store.set_parked(found, &what == &parking, options.reason);
   print_found(options, found);
   if (static_cast<int>(found.size()) == options.limit) {
     log::info("there may be more than these {}: repeat the command", options.limit);
   }
   const bool all = std::all_of(found.begin(), found.end(),
-                               [&](const Found& one) { return one.result == what.good; });
+                               [&](const oncall::Target& one) { return one.result == what.good; });
   return all ? done : not_converged;
 }
 
 // The version that the operator decided on. Where none is given it is the present one, so that a
 // change between this look and the act is still refused.
-long long version_of(const TargetOptions& options) {
+long long version_of(oncall::JobStore& store, const TargetOptions& options) {
   if (options.version) return *options.version;
-  PgCandidateSource source(connection_to(options.database));
-  const auto seen = source.observe_one(options.kind, options.id, nullptr, act_limit);
+  const auto seen = store.version_of(options.id);
   if (!seen) {
     throw std::invalid_argument(
         fmt::format("{} {} is not known", options.kind, options.id.substr(0, 255)));
   }
-  return seen->version.value_or(0);
+  return *seen;
 }
 
 int act_on_target(const TargetOptions& options, const TargetAct& what) {
-  if (options.all) return act_on_many(options, what);
-  if (options.id.empty()) throw CLI::RequiredError("ID or --all");
-  const std::string version = std::to_string(version_of(options));
+  if (!options.all && options.id.empty()) throw CLI::RequiredError("ID or --all");
+  Connection connection(connection_to(options.database));
+  stores::JobStores stores(connection, options.kind);
+  oncall::JobStore& store = stores.of(options.kind);
+  if (options.all) return act_on_many(store, options, what);
+  oncall::Target target{options.id, version_of(store, options)};
   if (only_said(options.consent.dry_run, fmt::format("leave {} {} at version {} {}", options.kind,
-                                                     options.id, version, what.good))) {
+                                                     options.id, target.version, what.good))) {
     return done;
   }
-  const Parameter parameters[] = {options.kind, options.id, version, options.reason};
-  return act(options.database, what.statement, parameters, what.good);
+  store.set_parked({&target, 1}, &what == &parking, options.reason);
+  return report_act(options.database, target.result, what.good);
 }
 
 Run declare_target_act(CLI::App& app, const TargetAct& what, const char* usual_state,

@@ -16,7 +16,7 @@
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
-#include "cli/control/request.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -41,12 +41,7 @@ struct RequeueOptions {
   bool selects_unknown() const { return unknown || !worker.empty() || older_than; }
 };
 
-struct RequeueItem {
-  oncall::Job job;
-  std::string result = "eligible";
-
-  bool is_eligible() const { return result == "eligible"; }
-};
+using oncall::Requeue;
 
 void check_requeue_options(const RequeueOptions& options) {
   if (options.kind == "dispatch") {
@@ -69,24 +64,24 @@ bool is_selected_job(const oncall::Job& job, const RequeueOptions& options) {
          options.worker == job.own_worker;
 }
 
-// The server applies the same rules again, under the job's lock.
-std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptions& options) {
-  std::vector<RequeueItem> items;
+// The store applies the same rules again, when it requeues the job.
+std::vector<Requeue> plan_requeue(oncall::JobStore& store, const RequeueOptions& options) {
+  std::vector<Requeue> items;
   if (options.ids.empty()) {
-    oncall::JobFilter filter{.kind = options.kind};
+    oncall::JobFilter filter;
     if (!options.host.empty()) filter.host = options.host;
     if (options.selects_unknown()) filter.state = "unknown";
-    for (oncall::Job& job : oncall::read_jobs(connection, filter)) {
+    for (oncall::Job& job : store.list(filter)) {
       if (is_selected_job(job, options)) items.push_back({std::move(job)});
     }
   }
   std::set<std::string> seen;
   for (const std::string& id : options.ids) {
     if (!seen.insert(id).second) continue;
-    items.push_back({oncall::read_job(connection, options.kind, id).value_or(oncall::Job())});
+    items.push_back({store.find(id).value_or(oncall::Job())});
     items.back().job.id = id;
   }
-  for (auto& [job, result] : items) {
+  for (auto& [job, result, problem] : items) {
     if (job.attempt.empty() || (!options.attempt.empty() && job.attempt != options.attempt)) {
       result = "stale";
     } else if (job.needs_force && !options.force) {
@@ -97,16 +92,16 @@ std::vector<RequeueItem> plan_requeue(Connection& connection, const RequeueOptio
 }
 
 // Each worker is described once. With --yes, only one that may be alive is worth the query.
-void announce_fences(Connection& connection, const std::vector<RequeueItem>& items,
+void announce_fences(oncall::JobStore& store, const std::vector<Requeue>& items,
                      const Consent& consent) {
   std::set<std::string> workers;
-  for (const RequeueItem& item : items) {
+  for (const Requeue& item : items) {
     const oncall::Job& job = item.job;
     if (!item.is_eligible() || (consent.yes && !job.needs_force)) continue;
     if (job.worker.tagged ? !workers.insert(job.worker.facts.incarnation).second
                           : !job.has_live_holder)
       continue;
-    for (const std::string& notice : oncall::fence_notices(connection, job)) {
+    for (const std::string& notice : oncall::fence_notices(store, job)) {
       if (consent.yes) {
         log::warn("{}", printable(notice));
       } else {
@@ -116,10 +111,10 @@ void announce_fences(Connection& connection, const std::vector<RequeueItem>& ite
   }
 }
 
-bool confirm_requeue(Connection& connection, const std::vector<RequeueItem>& items,
+bool confirm_requeue(oncall::JobStore& store, const std::vector<Requeue>& items,
                      const Consent& consent) {
   std::int64_t eligible = 0;
-  for (const RequeueItem& item : items) {
+  for (const Requeue& item : items) {
     if (!item.is_eligible()) continue;
     ++eligible;
     if (consent.yes) continue;
@@ -131,64 +126,17 @@ bool confirm_requeue(Connection& connection, const std::vector<RequeueItem>& ite
                                      own.empty() ? "" : " (the queue has " + own + ")",
                                      age_text(job), oncall::ago(job.check_age), job.reason)));
   }
-  announce_fences(connection, items, consent);
+  announce_fences(store, items, consent);
   return eligible > 0 &&
          agreed(consent,
                 fmt::format("requeue {}; a job whose worker is still running would run twice",
                             oncall::counted(eligible, "job")));
 }
 
-void requeue_item(Connection& connection, RequeueItem& item, const RequeueOptions& options) {
-  try {
-    item.result = oncall::requeue(connection, item.job, options.reason, options.force);
-  } catch (const StoreError& error) {
-    item.result = error.in_doubt() ? "in_doubt" : "failed";
-    // These can be about a single job, which must not hold up the others.
-    const StoreCode code = error.code();
-    if (code != StoreCode::locked && code != StoreCode::failed && code != StoreCode::not_possible)
-      throw;
-    log::warn("job {}: {}", printable(item.job.id), printable(error.server().message));
-  }
-}
-
-std::vector<std::string> ids_with_result(const std::vector<RequeueItem>& items,
-                                         std::string_view result) {
-  std::vector<std::string> ids;
-  for (const RequeueItem& item : items) {
-    if (item.result == result) ids.push_back(item.job.id);
-  }
-  return ids;
-}
-
-// Under ql3 watch, ql3_requeue changes only the mirror.
-void await_queue_database(watch::WatcherRequest& request, std::vector<RequeueItem>& items) {
-  const auto confirmations = request.confirm_requeues(ids_with_result(items, "requeued"));
-  for (RequeueItem& item : items) {
-    if (item.result != "requeued") continue;
-    const watch::RequeueConfirmation& confirmation = confirmations.at(item.job.id);
-    item.result = confirmation.result;
-    if (confirmation.reason.empty()) continue;
-    log::warn("job {}: {}", printable(item.job.id), printable(confirmation.reason));
-  }
-}
-
-void requeue_eligible(Connection& connection, std::vector<RequeueItem>& items,
-                      const RequeueOptions& options) {
-  watch::WatcherRequest request(connection, options.kind, ids_with_result(items, "eligible"));
-  try {
-    for (RequeueItem& item : items) {
-      if (item.is_eligible()) requeue_item(connection, item, options);
-    }
-  } catch (const StoreError&) {
-    await_queue_database(request, items);
-    throw;
-  }
-  await_queue_database(request, items);
-}
-
-void print_requeue_results(const std::vector<RequeueItem>& items, const RequeueOptions& options) {
+void print_requeue_results(const std::vector<Requeue>& items, const RequeueOptions& options) {
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
-  for (const auto& [job, result] : items) {
+  for (const auto& [job, result, problem] : items) {
+    if (!problem.empty()) log::warn("job {}: {}", printable(job.id), printable(problem));
     if (options.database.json) {
       json.push_back(
           {{"kind", options.kind}, {"id", job.id}, {"attempt", job.attempt}, {"result", result}});
@@ -221,23 +169,25 @@ int requeue_jobs(const RequeueOptions& options) {
                                     options.grace});
   }
   Connection connection(connection_to(options.database));
-  std::vector<RequeueItem> items = plan_requeue(connection, options);
+  stores::JobStores stores(connection, options.kind);
+  oncall::JobStore& store = stores.of(options.kind);
+  std::vector<Requeue> items = plan_requeue(store, options);
   if (items.empty() && options.selects_unknown()) {
     log::warn("no unknown job of kind {} matches; see ql3 status", options.kind);
   } else if (items.empty()) {
     log::warn("no listed job of kind {} names host {}; see ql3 status", options.kind,
               printable(options.host));
   }
-  const bool confirmed = confirm_requeue(connection, items, options.consent);
+  const bool confirmed = confirm_requeue(store, items, options.consent);
   try {
-    if (confirmed) requeue_eligible(connection, items, options);
+    if (confirmed) store.requeue(items, options.reason, options.force);
   } catch (const StoreError&) {
     print_requeue_results(items, options);
     throw;
   }
   print_requeue_results(items, options);
-  if (!ids_with_result(items, "in_doubt").empty()) return unreachable;
-  const bool complete = std::all_of(items.begin(), items.end(), [&](const RequeueItem& item) {
+  if (std::ranges::count(items, "in_doubt", &Requeue::result) > 0) return unreachable;
+  const bool complete = std::all_of(items.begin(), items.end(), [&](const Requeue& item) {
     return item.is_eligible() || item.result == "requeued" ||
            (item.result == "discarded" && oncall::only_fails_jobs(options.kind));
   });

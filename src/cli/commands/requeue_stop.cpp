@@ -10,6 +10,7 @@
 #include "cli/log.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/clock.hpp"
 #include "client/store_error.hpp"
 
@@ -81,11 +82,13 @@ void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
 
 int stop_worker_and_requeue(const StopOptions& options) {
   Connection connection(connection_to(options.database));
-  oncall::Job job = oncall::read_job(connection, options.kind, options.id).value_or(oncall::Job());
+  stores::JobStores stores(connection, options.kind);
+  oncall::JobStore& store = stores.of(options.kind);
+  oncall::Job job = store.find(options.id).value_or(oncall::Job());
   job.kind = options.kind;
   job.id = options.id;
   if (!options.attempt.empty()) job.attempt = options.attempt;
-  oncall::WorkerStop stop(connection, job);
+  oncall::WorkerStop stop(store, job);
   oncall::StopReply reply = stop.check();
   if (reply.result == "eligible" && confirm_stop(job, reply, options)) {
     try {

@@ -13,7 +13,6 @@
 #include "cli/commands/status_views.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/findings/examiner.hpp"
-#include "cli/findings/job_source.hpp"
 #include "cli/findings/output.hpp"
 #include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
@@ -84,8 +83,7 @@ LiveJobs oldest_live_jobs(Connection& connection, const findings::Report& report
         std::ranges::count(report.kinds_of_wrappers, kind) > 0)
       continue;
     for (const oncall::Job& job : oncall::read_jobs(
-             connection,
-             {.kind = kind, .state = "alive", .limit = page_size_max, .with_details = false})) {
+             connection, kind, {.state = "alive", .limit = page_size_max, .with_details = false})) {
       live.emplace(kind, job.id);
     }
   }
@@ -112,9 +110,10 @@ Kinds look(CandidateSource& source, const LiveJobs& live, bool& writable, bool& 
   return kinds;
 }
 
-// A queue that the wrappers recover has no claims. Its jobs get the states that a watcher's would
-// have.
-void add_wrappers_kind(const std::string& kind, const oncall::KindCounts& counts, Kinds& kinds) {
+// The tables ql3_watch_* have no claims. The jobs get the states that a watcher's would have.
+void add_shared_kind(const watch::SourceName& source, const oncall::KindCounts& counts,
+                     Kinds& kinds) {
+  const std::string& kind = source.kind;
   if (counts.unreadable) kinds[kind].blind = counts.unreadable;
   for (const oncall::JobGroup& group : counts.groups) {
     KindStatus& status = kinds[kind];
@@ -124,7 +123,8 @@ void add_wrappers_kind(const std::string& kind, const oncall::KindCounts& counts
       status.alive += jobs;
       continue;
     }
-    if (group.state == "dead") {
+    const bool awaits_check = source.by_wrappers() ? group.state != "dead" : group.is_probed;
+    if (group.state != "parked" && !awaits_check) {
       status.by_state["available"] += jobs;
       status.claimable += counts.paused ? 0 : jobs;
     } else {
@@ -221,12 +221,12 @@ void look_at_control(ConnectionOptions connection, const LiveJobs& live, Seen& s
   }
 }
 
-void look_at_wrappers_queue(const watch::SourceName& source, const oncall::Overview& overview,
-                            Seen& seen) {
-  const auto counts = overview.kinds.find(source.kind);
+void look_at_shared_queue(stores::SharedStore& store, const oncall::Overview& overview,
+                          Seen& seen) {
+  const auto counts = overview.kinds.find(store.kind());
   if (counts == overview.kinds.end()) return;
-  add_wrappers_kind(source.kind, counts->second, seen.kinds);
-  if (seen.views && !counts->second.unreadable) add_wrappers_rows(source, *seen.views);
+  add_shared_kind(store.name(), counts->second, seen.kinds);
+  if (seen.views && !counts->second.unreadable) add_shared_rows(store, *seen.views);
   seen.has_more |= counts->second.capped;
   seen.sources = true;
   seen.unattached = false;
@@ -239,28 +239,28 @@ int status(const StatusOptions& given) {
   connection.read_write = false;
   connection.on_notice = nullptr;
   Connection reading(connection);
-  const findings::WrappersQueues by_wrappers(reading, {});
+  stores::JobStores stores(reading);
   Seen seen;
-  seen.views = by_wrappers.has_control ? read_sections(reading) : empty_sections();
-  findings::Report report =
-      findings::Examiner(*oncall::queue_facts(), {.max_wait = given.max_wait,
-                                                  .max_age = given.max_age,
-                                                  .oldest_jobs = 3,
-                                                  .lists_wrappers_queues = true})
-          .examine(by_wrappers.has_control ? &reading : nullptr);
+  seen.views = stores.control() != nullptr ? read_sections(reading) : empty_sections();
+  findings::Report report = findings::Examiner(*oncall::queue_facts(), {.max_wait = given.max_wait,
+                                                                        .max_age = given.max_age,
+                                                                        .oldest_jobs = 3,
+                                                                        .lists_shared_queues = true,
+                                                                        .counts_fates = true})
+                                .examine(stores.control());
   // What --check or --max-wait asks for must not pass unseen.
   for (findings::Finding& each : report.findings) {
     const bool is_asked_for = each.kind == "dispatch" ? given.check : given.max_wait.has_value();
     if (is_asked_for && each.check == "unreadable" && !each.kind.empty()) each.is_advisory = false;
   }
-  if (by_wrappers.has_control) {
+  if (stores.control() != nullptr) {
     look_at_control(connection, options.json ? oldest_live_jobs(reading, report) : LiveJobs(),
                     seen);
   }
   if (!seen.sources) seen.writable = is_writable(reading);
-  for (const watch::SourceName& source : by_wrappers.sources) {
-    look_at_wrappers_queue(source, report.overview, seen);
-  }
+  for (stores::SharedStore& store : stores.shared())
+    look_at_shared_queue(store, report.overview, seen);
+  if (seen.views) drop_stopped_loops(stores, *seen.views);
   if (options.json) {
     print_status_json(seen, report);
   } else {
@@ -282,8 +282,7 @@ Run declare_status(CLI::App& app) {
 
 const Command status_command(Group::first_day, "status",
                              "show the running jobs, and what needs attention",
-                             {DatabaseUrl::fallback, UnderWatch::refresh_briefly, true},
-                             declare_status);
+                             {DatabaseUrl::fallback, UnderWatch::refresh_briefly}, declare_status);
 
 }  // namespace
 

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/control/script.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/unmirrored.hpp"
@@ -21,7 +20,6 @@ namespace ql3::cli {
 
 namespace {
 
-constexpr Clock::Length view_limit = std::chrono::seconds(10);
 constexpr std::size_t cell_width = 60;
 
 struct Query {
@@ -141,9 +139,10 @@ const Query queries[] = {
      {"holder", "name", "role", "age", "transactions"}},
 };
 
-// The same columns for a queue that the wrappers recover. It has no claims, and stores no time of a
-// park.
-const std::map<std::string_view, std::string> wrappers_queries = {
+// The same columns for the tables ql3_watch_*. They have no claims, and no time of a park.
+const std::map<std::string_view, std::string> shared_queries = {
+    {"backlog",
+     std::string("SELECT kind, state, targets, NULL, 0, paused FROM ") + stores::shared_backlog},
     {"parked",
      "SELECT kind, count(*), min(id), NULL, reason FROM @home@.ql3_watch_holds"
      " WHERE kind = @kind@ AND id <> '' GROUP BY kind, reason ORDER BY 2 DESC LIMIT 4"},
@@ -164,10 +163,10 @@ std::string age_text(long long seconds) {
 }
 
 // Counts are numbers, paused is a boolean; everything else is text, also an id of digits.
-nlohmann::ordered_json value_of(const Result& rows, int row, int column, const std::string& name) {
-  if (rows.is_null(row, column)) return nullptr;
-  if (name == "paused") return rows.boolean(row, column);
-  const std::string text(rows.text(row, column));
+nlohmann::ordered_json value_of(const oncall::Row& row, int column, const std::string& name) {
+  if (!row.has(column)) return nullptr;
+  if (name == "paused") return row.flag(column);
+  const std::string text = row[column];
   const bool age = name == "oldest_age" || name == "longest_held" || name == "least_lease_left" ||
                    name == "for" || name == "age" || name == "since_last";
   if (age && text != "-") return age_text(std::stoll(text));
@@ -201,12 +200,12 @@ void keep_unfinished_jobs(nlohmann::ordered_json& rows) {
   rows = std::move(kept);
 }
 
-void add_rows(const Result& rows, Section& section) {
-  for (int row = 0; row < rows.rows(); ++row) {
+void add_rows(const std::vector<oncall::Row>& rows, Section& section) {
+  for (const oncall::Row& row : rows) {
     nlohmann::ordered_json one;
     for (std::size_t at = 0; at < section.columns.size(); ++at) {
       const std::string& column = section.columns[at];
-      one[column] = value_of(rows, row, static_cast<int>(at), column);
+      one[column] = value_of(row, static_cast<int>(at), column);
     }
     section.rows.push_back(std::move(one));
   }
@@ -231,7 +230,7 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
     for (std::size_t at = 0; at < sections.size(); ++at) {
       const std::string statement =
           presets::fill_script(queries[at].statement, {{"history", history}});
-      add_rows(connection.query(statement.c_str(), {}, view_limit), sections[at]);
+      add_rows(oncall::fetch(connection, statement), sections[at]);
     }
   } catch (const StoreError& error) {
     if (error.code() == StoreCode::denied) return std::nullopt;
@@ -240,20 +239,28 @@ std::optional<std::vector<Section>> read_sections(Connection& connection) {
   return sections;
 }
 
-void add_wrappers_rows(const watch::SourceName& source, std::vector<Section>& sections) {
-  const presets::ScriptValues values = {{"home", source.schema},
-                                        {"kind", fmt::format("'{}'", source.kind)},
-                                        {"recovery", source.recovery},
-                                        {"history", oncall::shared_history(source.schema)}};
+void add_shared_rows(stores::SharedStore& store, std::vector<Section>& sections) {
   for (Section& section : sections) {
-    const auto query = wrappers_queries.find(section.name);
-    if (query == wrappers_queries.end()) continue;
-    const std::string script =
-        watch::set_local_role(source.owner) + presets::fill_script(query->second, values);
-    oncall::queue_facts()->read([&](inspect::QueueReader& reader) {
-      add_rows(watch::query_pinned(reader.connection(), script), section);
-    });
+    const auto query = shared_queries.find(section.name);
+    // A watcher counts failures in its own control database.
+    if (query == shared_queries.end() || (section.name == "failing" && !store.name().by_wrappers()))
+      continue;
+    add_rows(store.read_tables(query->second), section);
   }
+}
+
+void drop_stopped_loops(stores::JobStores& stores, std::vector<Section>& sections) {
+  const auto is_stopped = [&](const nlohmann::ordered_json& row) {
+    try {
+      const auto job = stores.of(row.at("kind")).find(row.at("id"));
+      return job && job->is_left_for_operator();
+    } catch (const StoreError& error) {
+      if (error.sqlstate().empty()) throw;
+      return false;  // its source is unreadable or detached
+    }
+  };
+  auto& rows = std::ranges::find(sections, "crash_loops", &Section::name)->rows;
+  rows.erase(std::remove_if(rows.begin(), rows.end(), is_stopped), rows.end());
 }
 
 void print_sections(const std::vector<Section>& sections, const std::string& dsn) {

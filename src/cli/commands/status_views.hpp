@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/control/registration.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli {
@@ -28,8 +28,10 @@ std::optional<std::vector<Section>> read_sections(Connection& connection);
 // The same sections without rows.
 std::vector<Section> empty_sections();
 
-// Adds the rows of a queue that the wrappers recover. Throws StoreError.
-void add_wrappers_rows(const watch::SourceName& source, std::vector<Section>& sections);
+// Both throw StoreError.
+void add_shared_rows(stores::SharedStore& store, std::vector<Section>& sections);
+// A job at its limit of deaths is among the findings, and kills no more workers.
+void drop_stopped_loops(stores::JobStores& stores, std::vector<Section>& sections);
 
 void print_sections(const std::vector<Section>& sections, const std::string& dsn);
 

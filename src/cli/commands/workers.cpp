@@ -8,10 +8,10 @@
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/job_details.hpp"
-#include "cli/findings/job_source.hpp"
 #include "cli/findings/output.hpp"
 #include "cli/oncall/workers.hpp"
 #include "cli/output.hpp"
+#include "cli/stores/job_stores.hpp"
 
 namespace ql3::cli {
 
@@ -55,15 +55,7 @@ oncall::WorkerList read_all_workers(const WorkersOptions& options) {
   ConnectionOptions reading = connection_to(options.database);
   reading.read_write = false;
   Connection control(std::move(reading));
-  const findings::WrappersQueues by_wrappers(control, options.kind);
-  oncall::Overview overview;
-  if (by_wrappers.has_control)
-    overview = oncall::read_overview(control, oncall::jobs_read_for_workers, options.kind);
-  findings::JobSource jobs(nullptr, *oncall::queue_facts());
-  for (const watch::SourceName& source : by_wrappers.sources) {
-    overview.kinds[source.kind] = jobs.read_counts(source, oncall::jobs_read_for_workers);
-  }
-  return oncall::list_workers(std::move(overview), by_wrappers.has_control ? &control : nullptr);
+  return stores::JobStores(control, options.kind).read_workers(options.kind);
 }
 
 int list_workers(const WorkersOptions& options) {
@@ -89,7 +81,7 @@ Run declare_workers(CLI::App& app) {
 
 const Command workers_command(Group::targets, "workers",
                               "list workers with their host, evidence and jobs",
-                              {DatabaseUrl::fallback, UnderWatch::refresh_briefly, true},
+                              {DatabaseUrl::fallback, UnderWatch::refresh_briefly},
                               declare_workers);
 
 }  // namespace

@@ -21,10 +21,6 @@ SELECT n.nspname, left(c.relname, -length('_recovery')), pg_get_userbyid(c.relow
                 WHERE proname = (left(c.relname, -length('_recovery')) || '_is_attached')::name
                   AND (pronamespace, proowner) = (c.relnamespace, c.relowner)))";
 
-constexpr const char* set_paused_script =
-#include "cli/control/sql/set_paused.sql.inc"
-    ;
-
 // Each statement sees what a check has committed while this waited for its lock.
 std::string change_as_owner(const SourceName& source) {
   return "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s';" +
@@ -65,17 +61,6 @@ std::vector<SourceName> sources_of_wrappers(Connection& queue, const Parameter& 
 void take_from_wrappers(Connection& queue, const SourceName& source) {
   query_pinned(queue, change_as_owner(source) +
                           fmt::format("DELETE FROM {} RETURNING kind", source.recovery));
-}
-
-bool set_paused(Connection& queue, const SourceName& source, bool is_paused,
-                const std::string& reason) {
-  const ScriptValues values = {{"home", source.schema},
-                               {"recovery", source.recovery},
-                               {"kind", presets::sql_literal(source.kind) + "::text"},
-                               {"reason", presets::sql_literal(reason) + "::text"},
-                               {"is_paused", is_paused ? "true" : "false"}};
-  return query_pinned(queue, change_as_owner(source) + fill_script(set_paused_script, values))
-             .rows() > 0;
 }
 
 }  // namespace ql3::cli::watch

@@ -20,8 +20,4 @@ std::vector<SourceName> sources_of_wrappers(Connection& queue, const Parameter& 
 // Waits for a check that is running. No wrapper starts another one afterwards.
 void take_from_wrappers(Connection& queue, const SourceName& source);
 
-// Pauses or resumes the kind, with an audit event. Returns false if it was in that state already.
-bool set_paused(Connection& queue, const SourceName& source, bool is_paused,
-                const std::string& reason);
-
 }  // namespace ql3::cli::watch

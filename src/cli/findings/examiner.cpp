@@ -10,6 +10,7 @@
 #include "cli/control/routing.hpp"
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
+#include "cli/findings/fates.hpp"
 #include "cli/findings/installation.hpp"
 #include "cli/findings/jobs.hpp"
 #include "cli/findings/late_workers.hpp"
@@ -101,7 +102,7 @@ class Examination {
                   fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
                   is_denied && error.server().hint.empty() ? fix : "")
               .of(queue == nullptr ? "" : queue->settings.kind))
-          .is_advisory = is_denied || is_standby_;
+          .is_advisory = (is_denied && (queue != nullptr || !options_.needs_queue)) || is_standby_;
       return false;
     }
   }
@@ -126,6 +127,8 @@ class Examination {
                                                       hidden_registries_.front()))));
     }
     for (const auto& [kind, supervision] : supervision_) {
+      const std::optional<watch::SourceName>& source = supervision.watched;
+      if (source && is_listed_as_shared(kind)) report_.shared_sources.push_back(*source);
       if (!supervision.by_wrappers()) continue;
       report_.kinds_of_wrappers.push_back(kind);
       if (is_covered(kind)) continue;
@@ -141,32 +144,47 @@ class Examination {
         examine_view(reader, kind);
     }
     if (report_.kinds.empty() && report_.sees_watchers) {
-      add(advisory(failure("no_queue", "no queue was found in this database",
-                           "run ql3 setup, which suggests the options for a table of your own")));
+      add(failure("no_queue", "no queue was found in this database",
+                  "run ql3 setup, which suggests the options for a table of your own"))
+          .is_advisory = !options_.needs_queue;
     }
+    if (options_.counts_fates) attempt(nullptr, "the history", [&] { count_fates(connection); });
     add_all(examine_workers(fleets_, sessions_));
     add_all(examine_notifier(supervision_, sessions_));
     if (options_.covers_setup && report_.sees_watchers) add_all(examine_schemas(reader));
     if (options_.covers_setup) add_all(examine_dumps(watch::find_lost_dumps(connection)));
   }
 
-  bool is_covered(const std::string& kind) const {
-    return options_.covers_setup || counts_.contains(kind) || is_listed_for_wrappers(kind);
+  void count_fates(Connection& connection) {
+    for (auto& [kind, counts] : report_.overview.kinds) {
+      const std::optional<watch::SourceName>& source = supervision_[kind].watched;
+      if (source && source->is_shared() && !source->is_damaged)
+        counts.last_week = read_fates(connection, *source);
+    }
   }
 
-  bool is_listed_for_wrappers(const std::string& kind) const {
-    return options_.lists_wrappers_queues &&
-           std::ranges::count(report_.kinds_of_wrappers, kind) > 0;
+  bool is_covered(const std::string& kind) const {
+    return options_.covers_setup || counts_.contains(kind) || is_listed_as_shared(kind);
+  }
+
+  bool is_listed_as_shared(const std::string& kind) const {
+    const auto found = supervision_.find(kind);
+    if (!options_.lists_shared_queues || found == supervision_.end()) return false;
+    return found->second.by_wrappers() || (control_ == nullptr && found->second.watched);
   }
 
   oncall::KindCounts& add_counts(const std::string& kind) {
-    auto& all = is_listed_for_wrappers(kind) ? report_.overview.kinds : watched_counts_;
+    auto& all = is_listed_as_shared(kind) ? report_.overview.kinds : watched_counts_;
     return *(counts_[kind] = &all[kind]);
   }
 
   // A migration has installed the preset since the watcher started, so no control database has it.
   bool awaits_first_watcher(const presets::Queue& queue) const {
-    return watch::is_routed() && queue.installed_revision > 0 && report_.sees_watchers &&
+    const bool has_watchers =
+        watch::is_routed() || std::ranges::any_of(supervision_, [&](const auto& each) {
+          return !each.second.by_wrappers() && is_listed_as_shared(each.first);
+        });
+    return has_watchers && queue.installed_revision > 0 && report_.sees_watchers &&
            !supervision_.contains(queue.settings.kind);
   }
 
@@ -182,8 +200,10 @@ class Examination {
     const bool may_be_hidden = !supervision.seen && !hidden_registries_.empty();
     if (!report_.sees_watchers || may_be_hidden) return;
     oncall::KindCounts& counts = add_counts(kind);
-    if (supervision.watched) counts = jobs_.read_counts(*supervision.watched, options_.oldest_jobs);
-    if (counts.capped && is_listed_for_wrappers(kind)) report_.overview.note_capped(kind);
+    if (supervision.watched)
+      counts =
+          jobs_.share(*supervision.watched).count(options_.oldest_jobs, is_listed_as_shared(kind));
+    if (is_listed_as_shared(kind)) report_.overview.add_notes(kind);
     // A watcher that cannot read its queue reports that it has stopped.
     counts.supervised = counts.unreadable || supervision.by_wrappers() ||
                         (supervision.seen && *supervision.seen <= watcher_silence_max);
@@ -192,7 +212,10 @@ class Examination {
   void examine_kind(const std::string& kind, const oncall::KindCounts& counts) {
     for (Finding& each : report_.findings) {
       if (each.kind != kind || each.check != "protected") continue;
-      if (!counts.supervised || counts.paused) each.text += "; but recovery is not running now";
+      if (counts.supervised && !counts.paused) continue;
+      for (std::string* const text : {&each.text, &each.result}) {
+        if (!text->empty()) *text += "; but recovery is not running now";
+      }
     }
     const RecoveryFacts facts = {.needs_watcher = control_ == nullptr || watch::is_routed(),
                                  .has_any_watcher = report_.watcher_seen.has_value(),
@@ -244,7 +267,7 @@ class Examination {
       bool is_readable = false;
       attempt(&queue, "the preset", [&] { is_readable = read_preset(reader, queue); });
       if (!is_readable) {
-        if (is_listed_for_wrappers(kind))
+        if (is_listed_as_shared(kind))
           add_counts(kind) = {.supervised = true, .unreadable = "the preset is damaged"};
         return;
       }
@@ -258,6 +281,7 @@ class Examination {
         if (options_.covers_setup) add_all(examine_installation(reader, queue));
         add_all(examine_running_option(queue, read_unmatched_changes(reader, queue)));
         add_all(examine_late_workers(fleets_.back(), read_lost_jobs(reader, queue), sessions_));
+        add_all(examine_given_up(kind, read_given_up(examiner_.queue_, queue)));
         add_all(examine_deploys(kind, read_sparable_jobs(reader, queue)));
         add_all(examine_timeouts(queue, read_timed_jobs(reader, queue), fleets_.back().fleet,
                                  sessions_));

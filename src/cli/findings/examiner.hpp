@@ -14,8 +14,10 @@ struct ExaminerOptions {
   oncall::Seconds max_age = {};
   std::size_t oldest_jobs = 1;  // of each kind
   bool covers_setup = false;    // also the queues that the control database does not have
-  // The overview also gets the queues that the wrappers recover, which no control database has.
-  bool lists_wrappers_queues = false;
+  // The overview also gets the queues that have no control database here; see stores::JobStores.
+  bool lists_shared_queues = false;
+  bool counts_fates = false;
+  bool needs_queue = false;  // an overview without any queue is a failure
 };
 
 // Thread rule: any thread.

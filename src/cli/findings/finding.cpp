@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace ql3::cli::findings {
 
@@ -89,6 +89,35 @@ std::string Report::headline() const {
   }
   if (items == 1 && !overview.is_partial) return "1 item needs attention";
   return fmt::format("{}{} items need attention", items, overview.is_partial ? "+" : "");
+}
+
+std::vector<Finding> with_workers_grouped(const std::vector<Finding>& findings) {
+  std::vector<Finding> shown;
+  for (Finding finding : findings) {
+    if (!finding.result.empty()) finding.text = finding.result;
+    const auto is_alike = [&](const Finding& each) {
+      return each.check == finding.check && each.kind == finding.kind && each.text == finding.text;
+    };
+    const bool is_healthy_worker =
+        finding.check == "protected" || finding.check == "protected_by_probe";
+    const auto group = is_healthy_worker ? std::ranges::find_if(shown, is_alike) : shown.end();
+    if (group == shown.end()) {
+      shown.push_back(std::move(finding));
+    } else {
+      group->subject = oncall::counted(++group->count, "worker");
+    }
+  }
+  return shown;
+}
+
+std::string assumptions_text(const std::vector<Finding>& findings) {
+  std::vector<std::string> all;
+  for (const Finding& finding : findings) {
+    for (const std::string& each : finding.assumptions) {
+      if (std::ranges::count(all, each) == 0) all.push_back(each);
+    }
+  }
+  return all.empty() ? "" : fmt::format("This assumes that {}.", fmt::join(all, ", and that "));
 }
 
 std::vector<Finding> condensed(const std::vector<Finding>& findings) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/control/registration.hpp"
 #include "cli/oncall/overview.hpp"
 
 namespace ql3::cli::findings {
@@ -43,6 +44,10 @@ struct Finding {
   oncall::Seconds check_age = {};
   oncall::Seconds silent_for = {};  // since the last renewal of the jobs' wrappers
 
+  // For a healthy worker: the text in two parts, so that a screen can state the second only once.
+  std::string result = {};
+  std::vector<std::string> assumptions = {};
+
   bool needs_attention() const {
     return !is_advisory && (severity == Severity::fail || !state.empty());
   }
@@ -59,10 +64,11 @@ Finding failure(const char* check, const std::string& text, const std::string& f
 Finding advisory(Finding finding);
 
 struct Report {
-  oncall::Overview overview;  // the jobs of the control database, if there is one
+  oncall::Overview overview;  // of the control database, and of `shared_sources`
   std::string database;       // the queue's; empty while it cannot be reached
   std::vector<std::string> kinds;
-  std::vector<std::string> kinds_of_wrappers;  // those that the wrappers recover
+  std::vector<std::string> kinds_of_wrappers;     // those that the wrappers recover
+  std::vector<watch::SourceName> shared_sources;  // the overview has them from ql3_watch_*
   bool sees_watchers = false;
   oncall::Seconds watcher_seen;   // of the kind whose watcher was seen longest ago
   std::vector<Finding> findings;  // the system's, then jobs by their number, then dispatches
@@ -72,6 +78,12 @@ struct Report {
   // "3 items need attention", or else what was checked.
   std::string headline() const;
 };
+
+// For a screen: the healthy workers with the same result become one finding, without its
+// assumptions.
+std::vector<Finding> with_workers_grouped(const std::vector<Finding>& findings);
+// Those assumptions as one sentence, or an empty string.
+std::string assumptions_text(const std::vector<Finding>& findings);
 
 // For a screen: more than ten findings that differ only in their subjects become one.
 std::vector<Finding> condensed(const std::vector<Finding>& findings);

@@ -1,34 +1,21 @@
-// Where the examination reads jobs: in a control database, or else in what ql3 watch shares in the
-// queue's database, which needs no private server.
+// The stores of one examination, which learns of each shared kind as it proceeds.
 #pragma once
 
 #include "cli/findings/supervision.hpp"
 #include "cli/oncall/crash_loops.hpp"
-#include "cli/oncall/overview.hpp"
-#include "cli/oncall/queue_facts.hpp"
-#include "cli/watch/bridge/source.hpp"
+#include "cli/stores/shared_store.hpp"
 
 namespace ql3::cli::findings {
-
-// The queues that the wrappers recover, for a screen that has connected to `control`.
-struct WrappersQueues {
-  // The screens of a watcher's host must work while the queue's database is down, so no error of
-  // that is thrown.
-  WrappersQueues(Connection& control, const Parameter& kind);
-
-  std::vector<watch::SourceName> sources;
-  bool has_control = true;  // false: there is nothing else to show, and perhaps no extension
-};
 
 // Every call throws StoreError.
 class JobSource {
  public:
-  JobSource(Connection* control, oncall::QueueFacts& facts)
-      : control_(control), facts_(facts), queue_(facts.options()) {}
+  JobSource(Connection* control, oncall::QueueFacts& facts);
 
-  // Reads a kind from the queue's database, as the other two functions then do too. Any error but
-  // an outage makes it unreadable. Under a watcher, the result has at most one of the oldest jobs.
-  oncall::KindCounts read_counts(const watch::SourceName& name, std::size_t oldest_jobs);
+  // From now on, the other functions also read this kind from the queue's database.
+  stores::SharedStore& share(const watch::SourceName& name) {
+    return shared_.try_emplace(name.kind, name, queue_, facts_).first->second;
+  }
 
   std::optional<oncall::Job> find(const std::string& kind, const std::string& id);
   std::optional<oncall::CrashLoop> crash_loop(const std::string& kind);
@@ -37,14 +24,12 @@ class JobSource {
   }
 
  private:
-  oncall::KindCounts read_watched(const watch::SourceName& name, std::size_t oldest_jobs);
-  std::vector<oncall::Job> read_oldest(const watch::Source& source, std::size_t limit);
-  std::vector<oncall::Row> call(const watch::SourceName& source, const std::string& query);
+  std::vector<oncall::Job> list(const std::string& kind, oncall::JobFilter filter);
 
   Connection* control_;
   oncall::QueueFacts& facts_;
   watch::Remote queue_;
-  std::map<std::string, watch::Source> watched_;
+  std::map<std::string, stores::SharedStore> shared_;
   std::optional<std::vector<oncall::Row>> loops_;  // of all kinds of the control database
 };
 

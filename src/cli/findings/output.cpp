@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/findings/fates.hpp"
 #include "cli/findings/waiting.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/output.hpp"
@@ -31,6 +32,10 @@ void print_counts(const oncall::Overview& overview) {
   for (const auto& [kind, counts] : overview.kinds) {
     if (!counts.waiting || counts.waiting->jobs == 0) continue;
     fmt::print("{}: {}\n", kind, waiting_text(*counts.waiting));
+  }
+  for (const auto& [kind, counts] : overview.kinds) {
+    const std::string fates = fates_text(counts.last_week);
+    if (!fates.empty()) fmt::print("{}: in the last 7 days, {}\n", kind, fates);
   }
   for (const std::string& note : overview.notes) fmt::print("{}\n", note);
 }
@@ -66,7 +71,7 @@ void print_attention(const Report& report, const std::string& dsn) {
     const bool is_warning = each.severity == Severity::warn && !each.is_advisory;
     if (each.needs_attention() || !(is_hidden || is_warning)) continue;
     const std::string cause = fmt::format("warning: {}: {}", each.heading(), each.text);
-    fmt::print("{}\n", with_fix(printable(cause), printable(each.fix)));
+    fmt::print("{}\n", with_fix(printable(cause), printable_command(each.full_fix(dsn))));
   }
 }
 
@@ -79,8 +84,8 @@ void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn)
       // The others are among the problems.
       if (job.state != "alive" && job.state != "unchecked") continue;
       if (!std::exchange(has_title, true)) fmt::print("oldest running jobs of kind {}\n", kind);
-      fmt::print("  {:>11}  {:<9}  {}, worker {}\n", age_text(job), job.state,
-                 printable(name_of(job)), printable(job.worker.text()));
+      fmt::print("  {:>11}  {:<9}  {}, {}\n", age_text(job), job.state, printable(name_of(job)),
+                 printable(job.worker.brief()));
       if (!stop && job.age >= long_job_seconds) stop = stop_suggestion(job);
     }
     if (stop) fmt::print("    if it is stuck: {}\n", command_line(*stop, dsn));
@@ -117,6 +122,12 @@ void add_report(Json& json, const Report& report) {
         {"oldest_wait_seconds", counts.waiting ? Json(counts.waiting->oldest_wait) : Json()}};
     for (const auto& [state, jobs] : counts.jobs)
       one[state] = counts.unreadable ? Json() : Json(jobs);
+    one["last_week"] = nullptr;
+    if (const std::optional<oncall::Fates> week = counts.last_week) {
+      one["last_week"] = {{"requeued", week->requeued},
+                          {"failed", week->failed},
+                          {"not_recorded", week->unrecorded}};
+    }
     json["jobs"].push_back(std::move(one));
   }
   json["attention"] = Json::array();

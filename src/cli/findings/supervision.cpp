@@ -8,6 +8,7 @@
 #include "cli/control/registration.hpp"
 #include "cli/control/script.hpp"
 #include "cli/presets/registration.hpp"
+#include "cli/stores/shared_store.hpp"
 #include "client/store_error.hpp"
 #include "client/worker/names.hpp"
 #include "cli/compat/messages.hpp"
@@ -82,7 +83,7 @@ SELECT 'worker', result ->> 0, result ->> 1, result ->> 2
 Supervision read_watchers(Connection& connection, const watch::SourceName& source) {
   const watch::ScriptValues values = {{"home", source.schema},
                                       {"kind", fmt::format("'{}'", source.kind)},
-                                      {"reports", reports_of(source)}};
+                                      {"reports", stores::reports_of(source)}};
   const std::string script =
       watch::set_local_role(source.owner) + watch::fill_script(watcher_facts_query, values);
   Supervision supervision;
@@ -93,7 +94,7 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
     if (fact == "fault") supervision.watcher_fault = row[1];
     if (fact == "custom") supervision.has_custom_probe = true;
     if (fact == "kubernetes") supervision.has_pod_probe = true;
-    if (fact == "host") supervision.hosts.insert(row[1]);
+    if (fact == "host" && !source.by_wrappers()) supervision.hosts.insert(row[1]);
     if (fact == "worker") add_verdict(supervision, row[1], row[2], row[3]);
   }
   return supervision;
@@ -111,15 +112,6 @@ void add_foreign_registries(Connection& connection, std::vector<std::string>& ob
 }
 
 }  // namespace
-
-std::string reports_of(const watch::SourceName& source) {
-  if (source.by_wrappers())
-    return "(SELECT * FROM " + source.schema + ".ql3_watch_reports WHERE false) AS none";
-  if (source.is_shared()) return source.schema + ".ql3_watch_reports";
-  return "(SELECT kind, '' AS watcher, seen_at, seen_at AS checked_at, seen_at AS expires_at,"
-         " false AS stopped, NULL::jsonb AS results FROM " +
-         source.schema + ".ql3_watch_presence) AS presence";
-}
 
 Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker) {
   if (supervision.has_custom_probe) return Sight::maybe;
@@ -158,8 +150,7 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
   // A watcher may go on without the extension, if that was installed later.
   for (const watch::SourceName& source : sources) {
     if (kinds[source.kind].seen) continue;
-    if (!source.is_damaged && !source.by_wrappers())
-      kinds[source.kind] = read_watchers(connection, source);
+    if (!source.is_damaged) kinds[source.kind] = read_watchers(connection, source);
     kinds[source.kind].watched = source;
   }
   add_foreign_registries(connection, obstacles);

@@ -29,9 +29,6 @@ struct Supervision {
   bool by_wrappers() const { return watched && watched->by_wrappers(); }
 };
 
-// ql3_watch_reports, or a substitute for watchers of version 1.1.0, which publish no results.
-std::string reports_of(const watch::SourceName& source);
-
 enum class Sight : std::uint8_t { unseen, maybe, seen };
 
 // Whether a probe could tell that a worker of this name has died.

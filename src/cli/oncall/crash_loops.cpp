@@ -27,7 +27,8 @@ std::string crash_loops_query(const std::string& history) {
 
 std::string shared_history(const std::string& schema) {
   return fmt::format(
-      "(SELECT *, supervisor AS owner, 'concluded' AS result, requeued_at AS judged_at"
+      "(SELECT *, supervisor AS owner, 'concluded' AS result, requeued_at AS judged_at,"
+      " 'resolved' AS disposition, 1 AS times"
       " FROM {}.ql3_watch_history ORDER BY entry DESC) AS history",
       schema);
 }
@@ -52,10 +53,11 @@ std::vector<Row> read_crash_loops(Connection& connection) {
   return fetch(connection, crash_loops_query(history_of(connection)));
 }
 
-std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
-                                         const std::string& id) {
-  std::vector<Row> rows = read_crash_loops(connection);
-  std::erase_if(rows, [&](const Row& row) { return row[0] != kind || row[1] != id; });
+std::optional<CrashLoop> read_crash_loop(JobStore& store, const std::string& id,
+                                         const std::optional<Job>& job) {
+  if ((job && job->is_left_for_operator()) || !store.can_read_logs()) return std::nullopt;
+  std::vector<Row> rows = store.read_logs(crash_loops_query("@history@"), id);
+  std::erase_if(rows, [&](const Row& row) { return row[0] != store.kind() || row[1] != id; });
   return worst_crash_loop(rows, queue_facts());
 }
 
@@ -69,14 +71,18 @@ std::string deaths_text(const CrashLoop& loop) {
   return fmt::format("{} of its workers have died, the last {}", loop.deaths, ago(loop.since_last));
 }
 
-std::string summary_of(const CrashLoop& loop, bool is_running) {
+std::string summary_of(const CrashLoop& loop, const std::optional<Job>& job) {
+  std::string outlook =
+      "It is not running now, so it cannot be parked: it awaits its next attempt, or has failed or "
+      "finished.";
+  if (job) {
+    outlook = job->state == "alive" ? "It is running again. " : "";
+    outlook += "If you park it, ql3 does not requeue it another time.";
+  }
   return fmt::format(
       "Job {} is in a crash loop: {}. {} To end the loop, fix the cause or cancel the job in its "
       "queue. With a preset, ql3 attach --max-deaths limits how often a job is requeued.",
-      loop.id, deaths_text(loop),
-      is_running ? "It is running again. If you park it, ql3 does not requeue it another time."
-                 : "It is not running now, so it cannot be parked: it awaits its next attempt, or "
-                   "has failed or finished.");
+      loop.id, deaths_text(loop), outlook);
 }
 
 }  // namespace ql3::cli::oncall

@@ -1,7 +1,7 @@
 // Jobs whose workers keep dying.
 #pragma once
 
-#include "cli/oncall/query.hpp"
+#include "cli/oncall/job_store.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -45,12 +45,13 @@ std::string shared_history(const std::string& schema);
 std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts);
 // Both return nothing for a role that cannot read the history.
 std::vector<Row> read_crash_loops(Connection& connection);
-std::optional<CrashLoop> read_crash_loop(Connection& connection, const std::string& kind,
-                                         const std::string& id);
+// `job` is that of the ID, if it is listed. One at its limit has left the loop.
+std::optional<CrashLoop> read_crash_loop(JobStore& store, const std::string& id,
+                                         const std::optional<Job>& job);
 
 // "4 of its workers have died, the last 12 s ago".
 std::string deaths_text(const CrashLoop& loop);
 // What has happened and what the operator can do, in a few sentences.
-std::string summary_of(const CrashLoop& loop, bool is_running);
+std::string summary_of(const CrashLoop& loop, const std::optional<Job>& job);
 
 }  // namespace ql3::cli::oncall

@@ -7,9 +7,7 @@
 
 #include "cli/compat/messages.hpp"
 #include "cli/oncall/job_details.hpp"
-#include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
-#include "cli/oncall/unmirrored.hpp"
 #include "client/worker/names.hpp"
 
 namespace ql3::cli::oncall {
@@ -22,15 +20,25 @@ const std::string& own_host(const Worker& worker) {
   return worker.host.empty() ? worker.pod : worker.host;
 }
 
-// `typed` is a host, or a worker as ql3 explain prints it. `host` is its normalized form.
-bool is_on_host(const WorkerLabel& worker, const std::string& typed, const std::string& host) {
+}  // namespace
+
+bool is_on_host(const WorkerLabel& worker, const std::string& typed) {
+  const std::string host = normalized_host(typed);
   if (host.empty()) return false;
   if (worker.host == host || worker.facts.incarnation == typed) return true;
   return normalized_host(own_host(worker.facts)) == host ||
          (worker.name == typed && typed != unrecorded_worker);
 }
 
-}  // namespace
+void guard_missing_child(Job& job) {
+  if (job.worker.facts.incarnation_state != "child_missing") return;
+  if (job.state == "unknown" || job.state == "parked") job.needs_force = job.has_live_holder = true;
+}
+
+bool Job::is_left_for_operator() const {
+  const std::string_view code = code_in(advice);
+  return code == "crash_loop" || code == "overrun" || code == "no_attempt_left";
+}
 
 WorkerLabel label_worker(const std::string& identity) {
   const Worker worker = worker_of_columns(identity);
@@ -54,7 +62,13 @@ std::string WorkerLabel::text() const {
   return shows_host ? name : fmt::format("{} on {}", name, facts.wrapper_host);
 }
 
-std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
+std::string WorkerLabel::brief() const {
+  const bool is_only_tag = name == facts.incarnation && !facts.wrapper_host.empty();
+  return "worker " + (is_only_tag ? "on " + facts.wrapper_host : text());
+}
+
+std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
+                           const JobFilter& filter) {
   // Only the client parses worker names, so with a host it also does the paging.
   Parameter max_rows;
   if (filter.limit && !filter.host) max_rows = std::to_string(*filter.limit);
@@ -72,37 +86,26 @@ std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter) {
                   " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
                   " $6::integer)",
                   age_of("checked_at"), age_of("lost_at")),
-      {filter.kind, filter.id, filter.state, search, max_rows,
-       std::to_string(filter.offset - to_skip)});
+      {kind, filter.id, filter.state, search, max_rows, std::to_string(filter.offset - to_skip)});
   std::map<std::string, WorkerLabel> workers;
   std::vector<Job> jobs;
   for (const Row& row : rows) {
     const auto [worker, is_new] = workers.try_emplace(row[2]);
     if (is_new) worker->second = label_worker(row[2]);
-    if (filter.host && !is_on_host(worker->second, *filter.host, host)) continue;
+    if (filter.host && !is_on_host(worker->second, *filter.host)) continue;
     if (to_skip > 0) {
       --to_skip;
       continue;
     }
-    jobs.push_back({filter.kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5),
-                    row[6], row[7], row.number(8), row.flag(9), row[10]});
-    // Its process may have ended, but only a stop of the worker makes that certain.
-    if (row[1] == "unknown" && worker->second.facts.incarnation_state == "child_missing") {
-      jobs.back().needs_force = jobs.back().has_live_holder = true;
-    }
+    jobs.push_back({kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5), row[6],
+                    row[7], row.number(8), row.flag(9), row[10]});
+    guard_missing_child(jobs.back());
     if (jobs.size() == filter.limit) break;
   }
   if (!filter.with_details) return jobs;
   add_details(connection, jobs);
   if (QueueFacts* const facts = queue_facts()) facts->add_to(jobs);
   return jobs;
-}
-
-std::optional<Job> read_job(Connection& connection, const std::string& kind,
-                            const std::string& id) {
-  std::vector<Job> jobs = read_jobs(connection, {.kind = kind, .id = id});
-  if (jobs.empty()) return std::nullopt;
-  return std::move(jobs.front());
 }
 
 std::string reason_code_of(std::string_view reason) {
@@ -131,6 +134,12 @@ std::string summary_of(const Job& job) {
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
   const bool only_wrapper =
       job.state == "alive" && reason_code_of(job.reason) == wrapper_reports_code;
+  if (job.is_left_for_operator() && job.state != "parked" && job.state != "alive") {
+    return fmt::format(
+        "Job {} is left for the operator: {} died, and ql3 has stopped requeueing it.",
+        name_of(job),
+        job.deaths > 1 ? fmt::format("{} of its workers have", job.deaths) : "its worker has");
+  }
   if (job.state == "dead" && job.worker.facts.incarnation_state == "presumed") {
     return fmt::format(
         "Job {} is presumed dead: its worker has gone silent, and the job has not been requeued "
@@ -143,49 +152,6 @@ std::string summary_of(const Job& job) {
                    : meanings.at(job.state),
       job.state == "parked" && job.was_alive() ? "; its worker was alive at the last check" : "",
       age_text(job));
-}
-
-std::optional<Recovery> last_recovery(Connection& connection, const std::string& kind,
-                                      const std::string& id) {
-  if (!can_read_history(connection)) return std::nullopt;
-  const std::vector<Row> last =
-      fetch(connection,
-            "SELECT coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
-                age_of("judged_at") +
-                ", evidence @> '{\"ended\": \"presumed\"}'::jsonb OR evidence @> '{\"shutdown\": "
-                "true}'::jsonb FROM " +
-                history_of(connection) +
-                " WHERE kind = $1::text AND id = $2::text AND result = 'concluded' LIMIT 1",
-            {kind, id});
-  if (last.empty()) return std::nullopt;
-  return Recovery{fmt::format("{}: {}", ago(last[0].age(1)), last[0][0]),
-                  last[0].has(2) && last[0].flag(2)};
-}
-
-std::string summary_of_unlisted(Connection& connection, const std::string& kind,
-                                const std::string& id) {
-  const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);
-  const std::string hint = id_hint(id);
-  if (!can_read_history(connection)) {
-    return start + (hint.empty() ? ", so there is nothing to recover." : ". " + hint);
-  }
-  const std::optional<Recovery> last = last_recovery(connection, kind, id);
-  if (!last) {
-    if (!hint.empty()) return start + ". " + hint;
-    return start +
-           ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
-           "id.";
-  }
-  QueueFacts* const facts = queue_facts();
-  if (facts != nullptr && facts->was_failed(kind, id)) {
-    return fmt::format("Job {} was not requeued, but failed {}.", id, last->text);
-  }
-  std::string fate = "It awaits its next attempt or has ended";
-  if (const auto left = facts != nullptr ? facts->unfinished(kind, {&id, 1}) : std::nullopt) {
-    fate = left->empty() ? "It has since finished, failed or been removed"
-                         : "It awaits its next attempt";
-  }
-  return fmt::format("Job {} was recovered {}. {}.", id, last->text, fate);
 }
 
 std::optional<Suggestion> stop_suggestion(const Job& job) {
@@ -221,13 +187,6 @@ std::vector<Suggestion> suggestions_for(const Job& job) {
                  {"--attempt", job.attempt, "--reason", "the worker has stopped"}});
   if (job.needs_force) all.back().options.emplace_back("--force");
   return all;
-}
-
-std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force) {
-  return fetch(connection,
-               "SELECT ql3.ql3_requeue($1::text, $2::text, $3::text, $4::text, $5::boolean)",
-               {job.kind, job.id, job.attempt, reason, force ? "true" : "false"})
-      .at(0)[0];
 }
 
 std::string rejection_text(std::string_view result) {

@@ -1,4 +1,4 @@
-// Jobs as an operator sees them. The server decides their state (ql3_jobs).
+// Jobs as an operator sees them. Their store decides their state.
 #pragma once
 
 #include <array>
@@ -22,6 +22,8 @@ struct WorkerLabel {
   bool is_recorded() const;
   // The name, and the host unless the name shows it.
   std::string text() const;
+  // For a short list: "worker on web-3" if the name is only a tag.
+  std::string brief() const;
 };
 
 // `identity` is the JSON text that the server reports as the worker.
@@ -50,12 +52,15 @@ struct Job {
   Seconds heartbeat_age = {};
   bool has_live_holder = false;
   bool predates_record = false;
+  std::int64_t deaths = 0;      // only for a job at its limit of deaths
+  std::string probe_note = {};  // a custom probe's, as its watcher has stored it
 
+  // Its worker is dead, but it has reached a limit, and its table has no --fail.
+  bool is_left_for_operator() const;
   bool was_alive() const { return has_live_holder || (needs_force && check_age); }
 };
 
 struct JobFilter {
-  std::string kind;
   Parameter id = {};
   Parameter state = {};
   Parameter search = {};
@@ -65,27 +70,22 @@ struct JobFilter {
   bool with_details = true;
 };
 
-std::vector<Job> read_jobs(Connection& connection, const JobFilter& filter);
-std::optional<Job> read_job(Connection& connection, const std::string& kind, const std::string& id);
+// From the extension. Commands and screens use JobStore.
+std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
+                           const JobFilter& filter);
+
+// `typed` is a host, or a worker as ql3 explain prints it.
+bool is_on_host(const WorkerLabel& worker, const std::string& typed);
+// Requires --force for a job whose process may have ended: only a stop of its worker makes that
+// certain.
+void guard_missing_child(Job& job);
 
 // The job's state in one sentence.
 std::string summary_of(const Job& job);
-struct Recovery {
-  std::string text;         // when and why
-  bool is_notable = false;  // it followed a presumption or a shutdown
-};
-// The job's last recovery, if the caller may read the history.
-std::optional<Recovery> last_recovery(Connection& connection, const std::string& kind,
-                                      const std::string& id);
-// Tells a job that ql3 has requeued from one that it does not know.
-std::string summary_of_unlisted(Connection& connection, const std::string& kind,
-                                const std::string& id);
 std::vector<Suggestion> suggestions_for(const Job& job);
 // Nothing unless the job is alive under ql3 run.
 std::optional<Suggestion> stop_suggestion(const Job& job);
 
-// Returns the result of ql3_requeue for `job.attempt`.
-std::string requeue(Connection& connection, const Job& job, const std::string& reason, bool force);
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);
 

@@ -74,7 +74,7 @@ void add_oldest_jobs(Connection& connection, Overview& overview, std::size_t lim
         std::ranges::all_of(counts.jobs, [](const auto& each) { return each.second == 0; });
     if (counts.unreadable || is_idle) continue;
     try {
-      counts.oldest = read_jobs(connection, {.kind = kind, .limit = limit});
+      counts.oldest = read_jobs(connection, kind, {.limit = limit});
       add_oldest_unmirrored(connection, kind, counts.oldest);
       std::ranges::stable_sort(counts.oldest, std::ranges::greater(), &Job::age);
       if (counts.oldest.size() > limit) counts.oldest.resize(limit);
@@ -98,10 +98,14 @@ std::map<std::string, std::int64_t> no_jobs() {
 }
 
 void KindCounts::add_group(const Row& row) {
-  JobGroup group{row[0], label_worker(row[1]), row[2], row.number(3), row[4], row.age(5), {}};
+  add_group({row[0], label_worker(row[1]), row[2], row.number(3), row[4], row.age(5), {}},
+            row.number(6));
+}
+
+void KindCounts::add_group(JobGroup group, std::int64_t unix_time) {
   if (const auto since = group.worker.facts.silence.since) {
     const std::int64_t renewed = std::chrono::floor<std::chrono::seconds>(*since).count();
-    group.silent_for = std::max<std::int64_t>(row.number(6) - renewed, 0);
+    group.silent_for = std::max<std::int64_t>(unix_time - renewed, 0);
   }
   jobs[group.state] += group.jobs;
   (group.worker.tagged ? tagged : untagged) += group.jobs;
@@ -121,9 +125,15 @@ std::string KindCounts::count_text(const std::string& state) const {
   return unreadable ? "?" : fmt::format("{}{}", jobs.at(state), capped ? "+" : "");
 }
 
-void Overview::note_capped(const std::string& kind) {
-  is_partial = true;
-  notes.push_back(kind + ": counts are capped; only the oldest jobs were read");
+void Overview::add_notes(const std::string& kind) {
+  const KindCounts& counts = kinds.at(kind);
+  is_partial |= counts.capped;
+  if (counts.capped) notes.push_back(kind + ": counts are capped; only the oldest jobs were read");
+  if (counts.tagged > 0 && counts.untagged > 0) {
+    notes.push_back(fmt::format("{}: {}{} without a known ql3 run tag", kind,
+                                counts.unmirrored > 0 ? "at least " : "",
+                                counted(counts.untagged, "running job")));
+  }
 }
 
 Overview read_overview(Connection& connection, std::size_t oldest_jobs,
@@ -132,14 +142,7 @@ Overview read_overview(Connection& connection, std::size_t oldest_jobs,
   read_job_groups(connection, only_kind, overview);
   add_unmirrored_jobs(connection, overview);
   add_oldest_jobs(connection, overview, oldest_jobs);
-  for (const auto& [kind, counts] : overview.kinds) {
-    if (counts.capped) overview.note_capped(kind);
-    if (counts.tagged > 0 && counts.untagged > 0) {
-      overview.notes.push_back(fmt::format("{}: {}{} without a known ql3 run tag", kind,
-                                           counts.unmirrored > 0 ? "at least " : "",
-                                           counted(counts.untagged, "running job")));
-    }
-  }
+  for (const auto& entry : overview.kinds) overview.add_notes(entry.first);
   return overview;
 }
 

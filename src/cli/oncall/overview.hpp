@@ -17,7 +17,15 @@ struct JobGroup {
   std::string id;  // of one of them
   Seconds check_age;
   Seconds silent_for;             // since the last renewal of its wrapper, if that is overdue
-  Parameter oldest_lost_at = {};  // in ISO 8601; only for a queue that the wrappers recover
+  Parameter oldest_lost_at = {};  // in ISO 8601; only from the tables ql3_watch_*
+  bool is_probed = false;         // likewise: a custom probe has checked the jobs
+};
+
+// What became of the jobs that lost their worker.
+struct Fates {
+  std::int64_t requeued = 0;
+  std::int64_t failed = 0;
+  std::int64_t unrecorded = 0;
 };
 
 std::map<std::string, std::int64_t> no_jobs();
@@ -39,9 +47,11 @@ struct KindCounts {
   bool awaits_probe = false;     // no watcher has published a result of its custom probe
   std::vector<Job> oldest = {};  // oldest first
   std::optional<inspect::WaitingGroup> waiting = {};  // nothing if it is not known
+  std::optional<Fates> last_week = {};                // likewise
 
   // The row begins with state, worker, reason, jobs, an ID, the check's age, and the Unix time.
   void add_group(const Row& row);
+  void add_group(JobGroup group, std::int64_t unix_time);
 
   // Nothing if it is not known, and 0 without jobs.
   Seconds oldest_age() const;
@@ -57,7 +67,8 @@ struct Overview {
   bool is_dispatch_only = false;  // dispatches are recorded, and no queue is seen
   std::vector<std::string> notes;
 
-  void note_capped(const std::string& kind);
+  // Notes whether the kind's counts are capped, and whether some of its workers lack a wrapper.
+  void add_notes(const std::string& kind);
 };
 
 // With the `oldest_jobs` of each kind.

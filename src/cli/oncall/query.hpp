@@ -9,6 +9,7 @@
 namespace ql3::cli::oncall {
 
 inline constexpr Clock::Length statement_limit = std::chrono::seconds(10);
+inline constexpr Clock::Length change_limit = std::chrono::seconds(30);
 
 // One row of a result, by column number. NULL reads as empty text.
 class Row {

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/quoting.hpp"
+#include "client/worker/reason_code.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -39,6 +40,24 @@ watch::ScriptValues key_values(const presets::Queue& queue, const std::string& i
 
 }  // namespace
 
+std::string id_in_key(const presets::Queue& queue, const std::string& key) {
+  return queue.preset.name == "pg-boss" ? key.substr(0, key.find('/')) : key;
+}
+
+watch::SourceName without_aliases(watch::SourceName source,
+                                  std::span<const presets::Queue> queues) {
+  for (const presets::Queue& queue : queues) {
+    if (!source.is_preset || queue.settings.kind != source.kind || queue.owner != source.owner ||
+        queue.installed_revision < presets::first_revision_with_home) {
+      continue;
+    }
+    const std::string home = presets::sql_identifier(queue.installed_home);
+    source.view = home + "." + queue.preset.source_name();
+    source.transition = home + "." + queue.preset.requeue_name();
+  }
+  return source;
+}
+
 QueueFacts::QueueFacts(ConnectionOptions options)
     : options_(std::move(options)), reader_(options_) {}
 
@@ -70,7 +89,26 @@ bool QueueFacts::with_queue(const std::string& kind,
   }
 }
 
+// The death that has reached the limit is not stored, because no transition has followed it.
+void QueueFacts::add_deaths(std::span<Job> jobs) {
+  const char* const query =
+      "SELECT job_id, deaths + 1 AS deaths FROM @home@.@prefix@_deaths WHERE job_id = ANY (@ids@) "
+      "AND NOT failed";
+  std::vector<std::string> ids;
+  for (const Job& job : jobs) {
+    if (code_in(job.advice) == "crash_loop") ids.push_back(job.id);
+  }
+  if (ids.empty()) return;
+  with_queue(jobs.front().kind, [&](const presets::Queue& queue) {
+    for (const nlohmann::json& row : reader_.rows(queue, query, id_values(ids))) {
+      const auto job = std::ranges::find(jobs, text_of(row, "job_id"), &Job::id);
+      if (job != jobs.end()) job->deaths = number_of(row, "deaths").value_or(0);
+    }
+  });
+}
+
 void QueueFacts::add_to(std::span<Job> jobs) {
+  add_deaths(jobs);
   // A wrapper's job was recorded when it started.
   std::vector<std::string> ids;
   for (const Job& job : jobs) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 
+#include "cli/control/registration.hpp"
 #include "cli/inspect/reader.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "client/store_error.hpp"
@@ -17,6 +18,13 @@ namespace ql3::cli::oncall {
 bool only_fails_jobs(const presets::Queue& queue);
 // The same for a kind of the command's database. False if that cannot be read.
 bool only_fails_jobs(const std::string& kind);
+
+// The ID of the job that has this key in the preset's deaths and fences.
+std::string id_in_key(const presets::Queue& queue, const std::string& key);
+
+// A preset is registered under its aliases, which schema tools drop. These are the objects behind
+// them.
+watch::SourceName without_aliases(watch::SourceName source, std::span<const presets::Queue> queues);
 
 // Thread rule: any thread.
 class QueueFacts {
@@ -50,6 +58,7 @@ class QueueFacts {
   void check_session();
 
  private:
+  void add_deaths(std::span<Job> jobs);
   // Calls `use` with the kind's queue, unless it is a custom source. Returns false if that failed.
   bool with_queue(const std::string& kind, const std::function<void(const presets::Queue&)>& use);
 

@@ -9,31 +9,16 @@
 
 #include "cli/command.hpp"
 #include "cli/control/privileges.hpp"
-#include "cli/control/routing.hpp"
 #include "cli/control/script.hpp"
 #include "cli/control/stop_script.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/output.hpp"
 #include "cli/presets/queue.hpp"
-#include "cli/presets/quoting.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::oncall {
 
 namespace {
-
-// A preset is registered under its aliases, but the stop function is beside the real transition.
-watch::SourceName without_alias(Connection& queue, watch::SourceName source) {
-  if (!source.is_preset) return source;
-  for (const presets::Queue& found : presets::detect_queues(queue)) {
-    if (found.settings.kind != source.kind ||
-        found.installed_revision < presets::first_revision_with_home) {
-      continue;
-    }
-    source.transition =
-        presets::sql_identifier(found.installed_home) + "." + found.preset.requeue_name();
-  }
-  return source;
-}
 
 watch::SourceName watched_source(Connection& queue, const std::string& kind) {
   std::vector<std::string> obstacles;
@@ -41,7 +26,7 @@ watch::SourceName watched_source(Connection& queue, const std::string& kind) {
   const auto source = std::ranges::find(sources, kind, &watch::SourceName::kind);
   if (source != sources.end()) {
     watch::require_safe_login(queue, *source);
-    return without_alias(queue, *source);
+    return without_aliases(*source, presets::detect_queues(queue));
   }
   if (!obstacles.empty()) throw StoreError("42501", {"cannot use " + obstacles.front(), "", ""});
   throw StoreError("42704", {fmt::format("kind \"{}\" is not attached", kind), "", ""});
@@ -80,21 +65,21 @@ std::string fence_notice(const StopReply& plan) {
 
 }  // namespace
 
-WorkerStop::WorkerStop(Connection& control, Job job) : control_(control), job_(std::move(job)) {
-  if (!watch::is_routed()) return;
-  source_ = watched_source(queue_.emplace(connection_to({watch::typed_dsn("")})), job_.kind);
-  const std::vector<Row> rows = fetch(control,
-                                      "SELECT run_id, pg_catalog.to_json(lost_at) #>> '{}'"
-                                      " FROM ql3.ql3_jobs($1::text, $2::text) WHERE attempt = $3",
-                                      {job_.kind, job_.id, job_.attempt});
-  if (!rows.empty()) attempt_ = rows.front();
+WorkerStop::WorkerStop(JobStore& store, Job job)
+    : extension_(store.stopping_extension()), job_(std::move(job)) {
+  if (extension_ != nullptr) return;
+  source_ =
+      watched_source(queue_.emplace(connection_to({queue_facts()->options().dsn})), job_.kind);
+  for (Job& listed : store.list({.id = job_.id, .with_details = false})) {
+    if (listed.attempt == job_.attempt) attempt_ = std::move(listed);
+  }
 }
 
 StopReply WorkerStop::request(const std::string& reason, Milliseconds grace, bool dry_run) {
   const std::string interval = fmt::format("{} milliseconds", grace.count());
   std::string text = "{}";
   if (!queue_) {
-    text = fetch(control_,
+    text = fetch(*extension_,
                  "SELECT ql3.ql3_stop_worker($1::text, $2::text, $3::text, $4::text, $5::interval,"
                  " $6::boolean)",
                  {job_.kind, job_.id, job_.attempt, reason, interval, dry_run ? "true" : "false"})
@@ -102,8 +87,8 @@ StopReply WorkerStop::request(const std::string& reason, Milliseconds grace, boo
   } else if (attempt_) {
     const nlohmann::json call = {{"action", dry_run ? "check" : "request"},
                                  {"id", job_.id},
-                                 {"run_id", (*attempt_)[0]},
-                                 {"lost_at", (*attempt_)[1]},
+                                 {"run_id", attempt_->run_id},
+                                 {"lost_at", attempt_->lost_at},
                                  {"grace", interval}};
     text = call_queue(json_text(call), reason);
   }
@@ -119,7 +104,7 @@ StopReply WorkerStop::request(const std::string& reason, Milliseconds grace, boo
 std::string WorkerStop::progress() {
   const std::string text =
       queue_ ? call_queue(nlohmann::json{{"action", "progress"}, {"request", request_}}.dump(), "")
-             : fetch(control_, "SELECT ql3.ql3_stop_progress($1::text, $2::uuid)",
+             : fetch(*extension_, "SELECT ql3.ql3_stop_progress($1::text, $2::uuid)",
                      {job_.kind, request_})
                    .at(0)[0];
   return result_in(nlohmann::json::parse(text));
@@ -178,12 +163,12 @@ std::string other_jobs_text(const StopReply& reply) {
       counted(reply.other_count, "other job"), fate);
 }
 
-std::vector<std::string> fence_notices(Connection& control, const Job& job) {
+std::vector<std::string> fence_notices(JobStore& store, const Job& job) {
   constexpr const char* general =
       "A worker that is still running under ql3 run will be stopped, if its queue has the fence.";
   StopReply reply;
   try {
-    reply = WorkerStop(control, job).check();
+    reply = WorkerStop(store, job).check();
   } catch (const StoreError&) {
     return {general};  // The requeue itself may still be possible.
   }

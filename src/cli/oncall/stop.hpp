@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/control/registration.hpp"
-#include "cli/oncall/jobs.hpp"
+#include "cli/oncall/job_store.hpp"
 #include "client/duration.hpp"
 
 namespace ql3::cli::oncall {
@@ -31,7 +31,7 @@ struct StopReply {
 class WorkerStop {
  public:
   // `job` needs only its kind, id and attempt.
-  WorkerStop(Connection& control, Job job);
+  WorkerStop(JobStore& store, Job job);
 
   // Changes nothing. The result is "eligible", or a rejection.
   StopReply check() { return request("dry run", default_stop_grace, true); }
@@ -43,13 +43,13 @@ class WorkerStop {
  private:
   std::string call_queue(const std::string& call, const std::string& reason);
 
-  Connection& control_;
+  Connection* extension_;
   Job job_;
   std::string request_;
-  // Under ql3 watch only:
+  // Without the extension:
   std::optional<Connection> queue_;
   watch::SourceName source_;
-  std::optional<Row> attempt_;  // run_id and lost_at
+  std::optional<Job> attempt_;
 };
 
 // What a result means, for any but "eligible" and "requeued".
@@ -57,6 +57,6 @@ std::string stop_result_text(const std::string& result);
 // What the stop does to the worker's other jobs, as a sentence.
 std::string other_jobs_text(const StopReply& reply);
 // What a requeue does to the workers that may still run this job, with one paragraph for each.
-std::vector<std::string> fence_notices(Connection& control, const Job& job);
+std::vector<std::string> fence_notices(JobStore& store, const Job& job);
 
 }  // namespace ql3::cli::oncall

@@ -51,10 +51,6 @@ void add_kind_workers(const std::string& kind, KindCounts& counts, WorkerList& l
 
 }  // namespace
 
-WorkerList read_workers(Connection& connection, const Parameter& kind) {
-  return list_workers(read_overview(connection, jobs_read_for_workers, kind), &connection);
-}
-
 WorkerList list_workers(Overview overview, Connection* control) {
   WorkerList list;
   for (auto& [name, counts] : overview.kinds) {

@@ -26,7 +26,4 @@ inline constexpr std::size_t jobs_read_for_workers = 500;
 // The workers of an overview. `control` has the healthy jobs that a watcher has left out of it.
 WorkerList list_workers(Overview overview, Connection* control);
 
-// Without a kind, those of all kinds that the role may see.
-WorkerList read_workers(Connection& connection, const Parameter& kind);
-
 }  // namespace ql3::cli::oncall

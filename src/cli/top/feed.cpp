@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/findings/examiner.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {
@@ -85,7 +86,7 @@ void merge_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
 }
 
 // The views know only jobs that were claimed, which those of a lost host never are.
-void add_job_states(Connection& connection, TopSnapshot& seen) {
+void add_job_states(stores::JobStores& stores, TopSnapshot& seen) {
   for (const auto& [kind, counts] : seen.report.overview.kinds) {
     for (const oncall::Job& job : counts.oldest) {
       if (job.state == "alive") add_healthy_row(seen.rows, job);
@@ -95,11 +96,40 @@ void add_job_states(Connection& connection, TopSnapshot& seen) {
       if (counts.unreadable || jobs == 0) continue;
       seen.more |= jobs > rows_max;
       const auto most = static_cast<std::size_t>(std::min<std::int64_t>(jobs, rows_max));
-      for (const oncall::Job& job :
-           oncall::read_jobs(connection, {.kind = kind, .state = state, .limit = most})) {
+      for (const oncall::Job& job : stores.of(kind).list({.state = state, .limit = most})) {
         merge_job_row(seen.rows, job);
       }
     }
+  }
+}
+
+void add_control_rows(Connection& connection, TopSnapshot& seen) {
+  const auto fetch = [&](const char* statement, const std::vector<Parameter>& parameters = {}) {
+    return oncall::rows_of(connection.query(statement, parameters, look_limit));
+  };
+  for (const oncall::Row& row : fetch(counts_statement)) {
+    seen.backlog.push_back(nlohmann::ordered_json::parse(row[0]));
+  }
+  for (const oncall::Row& row : fetch(halted_statement)) seen.halted.push_back(row[0]);
+  std::map<std::string, int> read;
+  for (const oncall::Row& row : fetch(rows_statement, {std::to_string(rows_max)})) {
+    seen.rows.push_back({row[0], row[1], row[2], row[3], row.age(4), row.number(5), row.age(6),
+                         row[7], row[0] == "manual" ? "parked" : ""});
+    if (++read[row[0]] == rows_max) seen.more = true;
+  }
+}
+
+void add_parked_rows(stores::SharedStore& store, TopSnapshot& seen) {
+  if (store.name().is_damaged) return;
+  for (const oncall::Row& row :
+       store.read_tables(fmt::format("SELECT to_json(backlog) FROM {}", stores::shared_backlog))) {
+    seen.backlog.push_back(nlohmann::ordered_json::parse(row[0]));
+  }
+  const std::vector<oncall::Target> parked = store.select("manual", "", rows_max);
+  seen.more |= std::ssize(parked) == rows_max;
+  for (const oncall::Target& job : parked) {
+    seen.rows.push_back(
+        {job.state, store.kind(), job.id, {}, job.version, 0, {}, job.detail, "parked"});
   }
 }
 
@@ -115,26 +145,18 @@ ConnectionOptions top_connection(const DatabaseOptions& options, bool writes) {
 
 TopSnapshot read_snapshot(Connection& connection) {
   TopSnapshot seen;
-  const auto fetch = [&](const char* statement, const std::vector<Parameter>& parameters = {}) {
-    return oncall::rows_of(connection.query(statement, parameters, look_limit));
-  };
-  const oncall::Row moment = fetch(moment_statement).at(0);
+  const oncall::Row moment =
+      oncall::rows_of(connection.query(moment_statement, {}, look_limit)).at(0);
   seen.at = moment[0];
   seen.writable = moment.flag(1);
   seen.is_standby = moment.flag(2);
-  for (const oncall::Row& row : fetch(counts_statement)) {
-    seen.backlog.push_back(nlohmann::ordered_json::parse(row[0]));
-  }
-  for (const oncall::Row& row : fetch(halted_statement)) seen.halted.push_back(row[0]);
-  std::map<std::string, int> read;
-  for (const oncall::Row& row : fetch(rows_statement, {std::to_string(rows_max)})) {
-    seen.rows.push_back({row[0], row[1], row[2], row[3], row.age(4), row.number(5), row.age(6),
-                         row[7], row[0] == "manual" ? "parked" : ""});
-    if (++read[row[0]] == rows_max) seen.more = true;
-  }
-  static findings::Examiner examiner(*oncall::queue_facts(), {.oldest_jobs = top_oldest_jobs});
-  seen.report = examiner.examine(&connection);
-  add_job_states(connection, seen);
+  stores::JobStores stores(connection);
+  if (stores.control() != nullptr) add_control_rows(connection, seen);
+  for (stores::SharedStore& store : stores.shared()) add_parked_rows(store, seen);
+  static findings::Examiner examiner(*oncall::queue_facts(),
+                                     {.oldest_jobs = top_oldest_jobs, .lists_shared_queues = true});
+  seen.report = examiner.examine(stores.control());
+  add_job_states(stores, seen);
   return seen;
 }
 
@@ -187,11 +209,10 @@ TopFeed::News TopFeed::look() {
 
 TopFeed::News TopFeed::act(const TopRelease& wish) {
   const std::string what = fmt::format("{} {}", wish.kind, wish.id);
-  const Parameter parameters[] = {wish.kind, wish.id, std::to_string(wish.version), wish.reason};
+  oncall::Target target{wish.id, wish.version};
   try {
-    const Result answer = acting_.query(
-        "SELECT ql3.ql3_release($1::text, $2::text, $3::bigint, $4::text)", parameters, act_limit);
-    if (answer.text(0, 0) == "released") return {{}, {}, "released " + what};
+    stores::JobStores(acting_).of(wish.kind).set_parked({&target, 1}, false, wish.reason);
+    if (target.result == "released") return {{}, {}, "released " + what};
     return {{}, {}, fmt::format("stale: {} changed since you looked, nothing was released", what)};
   } catch (const StoreError& error) {
     return {{},

@@ -3,15 +3,11 @@
 #include <algorithm>
 #include <cstdlib>
 #include <exception>
-#include <functional>
 #include <memory>
 #include <utility>
 
-#include <fmt/ranges.h>
-
 #include "cli/control/routing.hpp"
 #include "cli/control/script.hpp"
-#include "cli/watch/temporary_control.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -20,7 +16,7 @@
 #include "cli/control/request.hpp"
 #include "cli/control/registration.hpp"
 #include "cli/control/state_directory.hpp"
-#include "cli/control/wrappers.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "client/database/login_observer.hpp"
 #include "client/input/names.hpp"
 
@@ -30,14 +26,12 @@ namespace {
 
 struct RoutedCommand {
   UnderWatch mode;
-  bool serves_wrappers;
   DatabaseOptions database;
   Parameter kind;
   std::vector<std::string> ids;
   bool dry_run;
-  // They keep the routed connection string valid.
+  // It keeps the routed connection string valid.
   std::shared_ptr<PrivateAddress> running = {};
-  std::shared_ptr<TemporaryControl> temporary = {};
 };
 
 Parameter typed_option(const CLI::App& command, const char* name) {
@@ -60,9 +54,9 @@ int run_with_watcher(const RoutedCommand& command, const Run& run) {
   // ql3 requeue waits for the result of each job itself.
   if (command.mode == UnderWatch::refresh_first || command.dry_run) return code;
   if (WatcherRequest(control, command.kind).wait()) return code;
-  log::error("the queue's database has not confirmed this change; {}",
-             command.temporary ? "repeat the command"
-                               : "\"ql3 watch\" will store it there as soon as it can");
+  log::error(
+      "the queue's database has not confirmed this change; \"ql3 watch\" will store it there as "
+      "soon as it can");
   return unreachable;
 }
 
@@ -82,7 +76,7 @@ bool is_queue_reachable() {
 // only read.
 void refresh_copy(const RoutedCommand& command) {
   constexpr auto brief_wait = std::chrono::seconds(3);
-  if (command.temporary || !is_queue_reachable()) return;
+  if (!is_queue_reachable()) return;
   try {
     ConnectionOptions options = connection_to(command.database);
     options.read_write = false;
@@ -147,64 +141,13 @@ std::shared_ptr<PrivateAddress> running_private_server(const RoutedCommand& comm
   }
 }
 
-// An operator's personal login may not be a member of the owner yet.
-std::vector<std::string> sources_of_other_roles(Connection& queue) {
-  const Result rows = query_pinned(queue, R"(
-      SELECT format('%s.ql3_watch_sources: role "%s" is not a member of its owner "%s"',
-                    relnamespace::regnamespace, session_user, pg_get_userbyid(relowner))
-        FROM pg_class
-       WHERE relname = 'ql3_watch_sources' AND relkind = 'r'
-         AND NOT pg_has_role(session_user, relowner, 'MEMBER') ORDER BY 1)");
-  std::vector<std::string> obstacles;
-  obstacles.reserve(rows.rows());
-  for (int row = 0; row < rows.rows(); ++row) obstacles.emplace_back(rows.text(row, 0));
-  return obstacles;
-}
-
-// A database with the extension is its own control database, except for a kind that the wrappers
-// recover. The command reports an error of the database itself.
-std::vector<SourceName> watched_sources(const RoutedCommand& command) {
-  std::vector<SourceName> sources;
-  std::vector<std::string> obstacles;
-  try {
-    ConnectionOptions options = connection_to(command.database);
-    options.read_write = false;
-    options.on_notice = nullptr;
-    Connection queue(options);
-    if (presets::has_extension(queue)) {
-      return command.kind ? sources_of_wrappers(queue, command.kind) : sources;
-    }
-    sources = registered_sources(queue, &obstacles);
-    if (sources.empty() && obstacles.empty()) obstacles = sources_of_other_roles(queue);
-  } catch (const StoreError&) {
-    return {};
-  }
-  if (sources.empty() && !obstacles.empty()) {
-    throw StoreError("42501", {"cannot use " + obstacles.front(), "",
-                               "A member of the owner that has no other privileges also works."});
-  }
-  for (const std::string& obstacle : obstacles) log::warn("skipping {}", obstacle);
-  return sources;
-}
-
-// Watchers of revision 1 publish nothing, so every job would look unsupervised and unchecked.
-void require_shared_kinds(const RoutedCommand& command, const std::vector<SourceName>& sources) {
-  std::vector<std::string> kinds;
-  for (const SourceName& source : sources) {
-    kinds.push_back(source.kind);
-    if (source.is_shared() && command.mode != UnderWatch::administer) continue;
-    throw StoreError(
-        StoreCode::not_ready,
-        std::string(
-            "\"ql3 watch\" is not running for this database on this host, as this user and "
-            "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
-            "database as --dsn") +
-            (source.is_shared() ? ""
-                                : ". After \"ql3 watch --yes\", most commands work on any host"));
-  }
-  if (!command.kind || std::count(kinds.begin(), kinds.end(), *command.kind) > 0) return;
-  throw StoreError("42704", {fmt::format("kind \"{}\" is not attached", *command.kind), "",
-                             fmt::format("The attached kinds are: {}.", fmt::join(kinds, ", "))});
+// Explains the missing extension to a command that needs a control database.
+void reject_shared_kinds(const RoutedCommand& command) {
+  oncall::queue_facts()->read([&](inspect::QueueReader& reader) {
+    if (command.running || presets::has_extension(reader.connection())) return;
+    const std::vector<SourceName> sources = stores::usable_sources(reader.connection());
+    if (!sources.empty()) throw stores::needs_watchers_host(sources.front());
+  });
 }
 
 std::string session_login(const DatabaseOptions& database) {
@@ -215,26 +158,12 @@ std::string session_login(const DatabaseOptions& database) {
 // The connection string of the command's control database, unless it is the one that was typed.
 Parameter find_control(RoutedCommand& command) {
   command.running = running_private_server(command);
-  if (command.running) {
-    // The watcher's role is limited to its kinds.
-    if (command.mode == UnderWatch::administer) return command.running->dsn("postgres");
-    // A pause must work while the queue's database is down.
-    const std::string login = login_of(command.database.dsn);
-    return command.running->operator_dsn(login.empty() ? session_login(command.database) : login);
-  }
-  if (command.mode == UnderWatch::administer) return std::nullopt;
-  std::vector<SourceName> sources = watched_sources(command);
-  if (sources.empty()) return std::nullopt;
-  require_shared_kinds(command, sources);
-  if (command.serves_wrappers) {
-    std::erase_if(sources, std::mem_fn(&SourceName::by_wrappers));
-    const auto is_wanted = [&](const SourceName& each) {
-      return each.kind == command.kind.value_or(each.kind);
-    };
-    if (std::ranges::none_of(sources, is_wanted)) return std::nullopt;
-  }
-  command.temporary = std::make_shared<TemporaryControl>(connection_to(command.database), sources);
-  return command.temporary->address().operator_dsn(session_login(command.database));
+  if (!command.running) return std::nullopt;
+  // The watcher's role is limited to its kinds.
+  if (command.mode == UnderWatch::administer) return command.running->dsn("postgres");
+  // A pause must work while the queue's database is down.
+  const std::string login = login_of(command.database.dsn);
+  return command.running->operator_dsn(login.empty() ? session_login(command.database) : login);
 }
 
 int run_routed(const RoutedCommand& command, const Run& run) {
@@ -244,9 +173,7 @@ int run_routed(const RoutedCommand& command, const Run& run) {
   try {
     return run();
   } catch (const StoreError& error) {
-    if (error.code() == StoreCode::not_ready) {
-      require_shared_kinds(command, watched_sources(command));
-    }
+    if (error.code() == StoreCode::not_ready) reject_shared_kinds(command);
     throw;
   }
 }
@@ -256,7 +183,6 @@ int run_routed(const RoutedCommand& command, const Run& run) {
 Run route_command(CLI::App& command, DatabaseUse use, Run run) {
   RoutedCommand routed{
       use.under_watch,
-      use.serves_wrappers,
       {typed_option(command, "--dsn").value_or(""), typed_option(command, "--json").has_value()},
       typed_option(command, "KIND"),
       {},

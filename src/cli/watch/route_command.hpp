@@ -5,8 +5,8 @@
 
 namespace ql3::cli::watch {
 
-// Points a parsed recovery command at the private server of this host's watcher, or else at a
-// temporary one, and wraps it so that its changes reach the queue's database before it exits.
+// Points a parsed recovery command at the private server of this host's watcher, if there is
+// one, and wraps it so that its changes reach the queue's database before it exits.
 // Dispatch commands are never routed.
 Run route_command(CLI::App& command, DatabaseUse use, Run run);
 

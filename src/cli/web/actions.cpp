@@ -23,8 +23,8 @@ constexpr WebAction web_actions[] = {
     {"requeue", ActionScope::jobs, "Requeue",
      "Make sure that the worker has stopped. If it is still running, the job will run twice."},
     {"release", ActionScope::jobs, "Check again",
-     "Ends parking or a retry delay. A supervisor requeues the job only if its worker is dead."},
-    {"park", ActionScope::jobs, "Park", "Supervisors skip a parked job, even if its worker dies."},
+     "Ends parking or a retry delay. ql3 requeues the job only if its worker is dead."},
+    {"park", ActionScope::jobs, "Park", "ql3 skips a parked job, even if its worker dies."},
     {"succeeded", ActionScope::attempt, "Record as succeeded", override_consequence},
     {"failed", ActionScope::attempt, "Record as failed", override_consequence},
     {"not_sent", ActionScope::attempt, "Record as not sent", override_consequence},
@@ -32,7 +32,7 @@ constexpr WebAction web_actions[] = {
     {"pause", ActionScope::kind, "Pause recovery",
      "No job of this kind is requeued until you resume."},
     {"resume", ActionScope::kind, "Resume recovery",
-     "Supervisors requeue the jobs of dead workers again."},
+     "ql3 requeues the jobs of dead workers again."},
     {"halt", ActionScope::dispatching, "Halt dispatch",
      "No new action is permitted until you run ql3 unhalt-dispatch."}};
 
@@ -64,34 +64,17 @@ Values action_subject(const Visit& visit, const WebAction& action) {
   return values_of(attempts.front());
 }
 
-std::string act_on_job(const Visit& visit, const WebAction& action, const oncall::Job& shown) {
-  const std::string reason = visit.fields.require("reason");
-  if (action.name == "requeue") {
-    return oncall::requeue(visit.connection, shown, reason, visit.fields.find("force") == "yes");
-  }
-  // Every check changes the version, so the attempt decides whether the form is stale.
-  const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
-  if (!job || job->attempt != shown.attempt) return "stale";
-  const char* const statement =
-      action.name == "park" ? "SELECT ql3.ql3_park($1::text, $2::text, $3::bigint, $4::text)"
-                            : "SELECT ql3.ql3_release($1::text, $2::text, $3::bigint, $4::text)";
-  const std::string result =
-      oncall::fetch(visit.connection, statement,
-                    {job->kind, job->id, std::to_string(job->version), reason})
-          .at(0)[0];
-  return result == "stale" && action.name == "release" ? "not_waiting" : result;
-}
-
 std::string act_on_subject(const Visit& visit, const WebAction& action) {
   const Fields& fields = visit.fields;
   const auto run = [&](const char* statement, std::vector<Parameter> parameters) {
     parameters.emplace_back(fields.require("reason"));
     return oncall::fetch(visit.connection, statement, parameters).at(0)[0];
   };
-  if (action.name == "pause")
-    return run("SELECT ql3.ql3_pause($1::text, $2::text)", {fields.require("kind")});
-  if (action.name == "resume")
-    return run("SELECT ql3.ql3_resume($1::text, $2::text)", {fields.require("kind")});
+  if (action.scope == ActionScope::kind) {
+    const bool has_changed = visit.stores.of(fields.require("kind"))
+                                 .set_paused(action.name == "pause", fields.require("reason"));
+    return has_changed ? std::string(action.name) + "d" : "unchanged";
+  }
   if (action.name == "halt") {
     // A form that is submitted twice must not leave two halts to end.
     return run(
@@ -145,25 +128,47 @@ class ActionReport {
   bool unconfirmed_ = false;
 };
 
-struct JobActionResult {
-  std::string id;
-  std::string result;
-  std::string rejection;
-};
-
-JobActionResult try_job_action(const Visit& visit, const WebAction& action,
-                               const oncall::Job& shown) {
-  try {
-    const std::string result = act_on_job(visit, action, shown);
-    return {shown.id, result,
-            result == "not_waiting" ? "it is neither parked nor waiting for a retry"
-                                    : oncall::rejection_text(result)};
-  } catch (const StoreError& error) {
-    if (error.server().message.empty() || error.code() == StoreCode::denied ||
-        error.code() == StoreCode::shutting_down)
-      throw;
-    return {shown.id, "failed", error.server().message};
+// Every check changes the version, so the attempt decides whether the form is stale.
+void check_shown_job(oncall::JobStore& store, oncall::Requeue& item, bool respects_life) {
+  const std::optional<oncall::Job> job = store.find(item.job.id);
+  if (!job || job->attempt != item.job.attempt) {
+    item.result = "stale";
+    return;
   }
+  item.job = *job;
+  if (respects_life && job->needs_force) item.result = job->was_alive() ? "alive" : "unchecked";
+}
+
+void change_park(oncall::JobStore& store, oncall::Requeue& item, bool is_parked,
+                 const std::string& reason) {
+  oncall::Target target{item.job.id, item.job.version};
+  store.set_parked({&target, 1}, is_parked, reason);
+  item.result = target.result;
+  if (item.result == "stale" && !is_parked)
+    item.problem = "it is neither parked nor waiting for a retry";
+}
+
+std::vector<oncall::Requeue> act_on_jobs(oncall::JobStore& store, const Fields& fields,
+                                         const WebAction& action) {
+  const std::string reason = fields.require("reason");
+  const bool requeues = action.name == "requeue";
+  const bool force = fields.find("force") == "yes";
+  std::vector<oncall::Requeue> items;
+  for (const oncall::Job& shown : selected_jobs(fields)) {
+    oncall::Requeue& item = items.emplace_back(oncall::Requeue{shown});
+    try {
+      check_shown_job(store, item, requeues && !force);
+      if (!requeues && item.is_eligible()) change_park(store, item, action.name == "park", reason);
+    } catch (const StoreError& error) {
+      if (error.server().message.empty() || error.code() == StoreCode::denied ||
+          error.code() == StoreCode::shutting_down)
+        throw;
+      item.result = "failed";
+      item.problem = error.server().message;
+    }
+  }
+  if (requeues) store.requeue(items, reason, force);
+  return items;
 }
 
 Page perform_on_jobs(const Visit& visit, const WebAction& action) {
@@ -172,25 +177,17 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
   std::vector<std::string> ids;
   ids.reserve(jobs.size());
   for (const oncall::Job& job : jobs) ids.push_back(job.id);
-  watch::WatcherRequest request(visit.connection, kind, ids);
-  request.wait();
+  watch::WatcherRequest(visit.connection, kind, ids).wait();
 
-  std::vector<JobActionResult> results;
-  std::vector<std::string> requeued;
-  for (const oncall::Job& shown : jobs) {
-    results.push_back(try_job_action(visit, action, shown));
-    if (results.back().result == "requeued") requeued.push_back(shown.id);
-  }
-  const auto confirmations = request.confirm_requeues(requeued);
+  oncall::JobStore& store = visit.stores.of(kind);
+  const std::vector<oncall::Requeue> results = act_on_jobs(store, visit.fields, action);
   const bool stored =
       action.name == "requeue" || watch::WatcherRequest(visit.connection, kind).wait();
 
   ActionReport report;
-  for (auto& [id, result, rejection] : results) {
-    if (result == "requeued") {
-      result = confirmations.at(id).result;
-      rejection = confirmations.at(id).reason;
-    }
+  for (const auto& [shown, result, problem] : results) {
+    const std::string& id = shown.id;
+    const std::string rejection = problem.empty() ? oncall::rejection_text(result) : problem;
     if (result == "discarded") {
       report.add_discarded(values_of_unlisted(kind, id));
       continue;
@@ -199,7 +196,7 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
       report.add_unconfirmed(values_of_unlisted(kind, id));
       continue;
     }
-    const auto job = oncall::read_job(visit.connection, kind, id);
+    const auto job = store.find(id);
     report.add(job ? values_of(*job) : values_of_unlisted(kind, id), result, rejection);
   }
   return report.page();
@@ -219,7 +216,7 @@ Page confirm_action(const Visit& visit) {
   bool offers_force = false;
   if (action.scope == ActionScope::jobs) {
     for (const oncall::Job& shown : selected_jobs(visit.fields)) {
-      const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
+      const auto job = visit.stores.of(shown.kind).find(shown.id);
       Values item = job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
       const bool stale = !job || job->attempt != shown.attempt;
       item.emplace("stale", stale);

@@ -10,15 +10,6 @@ namespace ql3::cli::web {
 
 namespace {
 
-std::vector<std::string> visible_job_kinds(Connection& connection) {
-  std::vector<std::string> kinds;
-  for (const oncall::Row& row :
-       oncall::fetch(connection, "SELECT kind FROM ql3.job_kinds ORDER BY kind")) {
-    kinds.push_back(row[0]);
-  }
-  return kinds;
-}
-
 template <class Names>
 ValueList select_options(const Names& names, const std::string& selected) {
   ValueList options;
@@ -48,17 +39,17 @@ ValueList omitted_jobs(Connection& connection, const std::string& kind, const st
   return omitted;
 }
 
-void search_kind(Connection& connection, const std::string& kind, const std::string& id,
+void search_kind(const Visit& visit, const std::string& kind, const std::string& id,
                  ValueList& found) {
+  oncall::JobStore& store = visit.stores.of(kind);
   try {
-    if (const auto job = find_job(connection, kind, id)) {
+    if (const auto job = find_job(visit, kind, id)) {
       found.emplace_back(values_of(*job));
-    } else if (!oncall::fetch(
-                    connection,
-                    "SELECT FROM ql3.history WHERE kind = $1::text AND id = $2::text LIMIT 1",
-                    {kind, id})
+    } else if (!store
+                    .read_logs("SELECT FROM @history@ WHERE kind = @kind@ AND id = @id@ LIMIT 1",
+                               id)
                     .empty()) {
-      found.emplace_back(values_of_unlisted(connection, kind, id));
+      found.emplace_back(values_of_unlisted(store, id));
     }
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::not_possible) throw;
@@ -69,19 +60,19 @@ void search_kind(Connection& connection, const std::string& kind, const std::str
   }
 }
 
-ValueList search_everything(Connection& connection, const std::string& search) {
+ValueList search_everything(const Visit& visit, const std::string& search) {
   ValueList found;
-  for (const std::string& kind : visible_job_kinds(connection))
-    search_kind(connection, kind, search, found);
-  if (oncall::fetch(connection, "SELECT ql3.may_see('dispatch')").at(0).flag(0)) {
-    for (const oncall::Attempt& each : oncall::find_attempts(connection, search))
+  for (const std::string& kind : visit.stores.kinds()) search_kind(visit, kind, search, found);
+  if (visit.stores.control() != nullptr &&
+      oncall::fetch(visit.connection, "SELECT ql3.may_see('dispatch')").at(0).flag(0)) {
+    for (const oncall::Attempt& each : oncall::find_attempts(visit.connection, search))
       found.emplace_back(values_of(each));
   }
   return found;
 }
 
 // "40,41". Under ql3 watch each lookup waits for the watcher, so only a few are made.
-ValueList search_listed_ids(Connection& connection, const std::string& list) {
+ValueList search_listed_ids(const Visit& visit, const std::string& list) {
   constexpr int listed_ids_max = 10;
   ValueList found;
   if (list.find(',') == std::string::npos) return found;
@@ -90,7 +81,7 @@ ValueList search_listed_ids(Connection& connection, const std::string& list) {
   for (int count = 0; count < listed_ids_max && std::getline(parts, part, ','); ++count) {
     const std::string id(input::trimmed(part));
     if (id.empty()) continue;
-    for (const auto& each : search_everything(connection, id)) found.push_back(each);
+    for (const auto& each : search_everything(visit, id)) found.push_back(each);
   }
   return found;
 }
@@ -99,17 +90,15 @@ ValueList search_listed_ids(Connection& connection, const std::string& list) {
 
 Page jobs_screen(const Visit& visit) {
   const Fields& fields = visit.fields;
-  const std::vector<std::string> kinds = visible_job_kinds(visit.connection);
+  const std::vector<std::string> kinds = visit.stores.kinds();
   if (kinds.empty()) throw HttpError(404, "No source that this role may see is attached.");
   const std::string kind = fields.find("kind").value_or(kinds.front());
   const std::size_t page = requested_page(fields);
-  std::vector<oncall::Job> jobs =
-      oncall::read_jobs(visit.connection, {.kind = kind,
-                                           .state = fields.find("state"),
-                                           .search = fields.find("q"),
-                                           .host = fields.find("host"),
-                                           .offset = (page - 1) * jobs_per_page,
-                                           .limit = jobs_per_page + 1});
+  std::vector<oncall::Job> jobs = visit.stores.of(kind).list({.state = fields.find("state"),
+                                                              .search = fields.find("q"),
+                                                              .host = fields.find("host"),
+                                                              .offset = (page - 1) * jobs_per_page,
+                                                              .limit = jobs_per_page + 1});
   const bool has_next = jobs.size() > jobs_per_page;
   if (has_next) jobs.pop_back();
   const bool wants_healthy = page == 1 && fields.find("state").value_or("alive") == "alive" &&
@@ -149,9 +138,9 @@ Page search_screen(const Visit& visit) {
   const std::string search(input::trimmed(typed));
   if (search.empty()) return overview_screen(visit);
   // An id may contain any character, so the exact text comes first.
-  ValueList found = search_everything(visit.connection, typed);
-  if (found.empty() && search != typed) found = search_everything(visit.connection, search);
-  if (found.empty()) found = search_listed_ids(visit.connection, search);
+  ValueList found = search_everything(visit, typed);
+  if (found.empty() && search != typed) found = search_everything(visit, search);
+  if (found.empty()) found = search_listed_ids(visit, search);
   return {"results",
           (found.empty() ? "Nothing matches " : "Results for ") + search,
           {{"items", found}}};

@@ -1,7 +1,8 @@
 #include <algorithm>
 
+#include "cli/findings/fates.hpp"
 #include "cli/findings/waiting.hpp"
-#include "cli/oncall/unmirrored.hpp"
+#include "cli/oncall/history.hpp"
 #include "cli/web/values.hpp"
 #include "core/utf8.hpp"
 
@@ -52,30 +53,25 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
                               {"count", counts.count_text(state)},
                               {"link", has_jobs ? Value(count_link(kind, state, counts)) : false}});
   }
+  const std::string fates = findings::fates_text(counts.last_week);
   return {{"kind", kind},
+          {"fates", fates.empty() ? false : Value(fates)},
           {"counts", cells},
           {"waiting", counts.waiting ? Value(findings::waiting_text(*counts.waiting)) : false},
           {"paused", counts.paused.has_value()},
           {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
 }
 
-// Only recent history is read, so the cost does not grow with it.
-void add_latest_recoveries(Connection& connection, Values& values) {
-  const std::string statement =
-      "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
-      oncall::age_of("judged_at") + " FROM (SELECT * FROM " + oncall::history_of(connection) +
-      " LIMIT 10000) AS recent WHERE result = 'concluded' AND kind <> 'dispatch' LIMIT 8";
+void add_latest_recoveries(stores::JobStores& stores, Values& values) {
+  constexpr std::size_t recoveries_shown = 8;
   ValueList requeues;
   ValueList failures;
-  std::set<std::string> seen;
-  for (const oncall::Row& row : oncall::fetch(connection, statement)) {
-    const std::string name = row[0] + " " + row[1];
-    const bool is_latest = seen.insert(name).second;
-    (is_latest && oncall::queue_facts()->was_failed(row[0], row[1]) ? failures : requeues)
-        .emplace_back(Values{{"name", name},
-                             {"link", job_link(row[0], row[1])},
-                             {"reason", row[2]},
-                             {"when", oncall::ago(row.age(3))}});
+  for (const oncall::Recovery& each : oncall::latest_recoveries(stores.all(), recoveries_shown)) {
+    (each.has_failed ? failures : requeues)
+        .emplace_back(Values{{"name", each.kind + " " + each.id},
+                             {"link", job_link(each.kind, each.id)},
+                             {"reason", each.brief_cause},
+                             {"when", oncall::ago(each.age)}});
   }
   values.insert(
       {{"requeues", requeues}, {"failures", failures}, {"has_failures", !failures.empty()}});
@@ -84,14 +80,15 @@ void add_latest_recoveries(Connection& connection, Values& values) {
 }  // namespace
 
 Page overview_screen(const Visit& visit) {
-  const findings::Report report = visit.examiner.examine(&visit.connection);
+  const findings::Report report = visit.examiner.examine(visit.stores.control());
   const oncall::Overview& overview = report.overview;
   ValueList notes(overview.notes.begin(), overview.notes.end());
   ValueList banners;
   ValueList problems;
   ValueList others;
   bool is_clear = true;
-  std::vector<findings::Finding> all = findings::condensed(report.findings);
+  std::vector<findings::Finding> all =
+      findings::condensed(findings::with_workers_grouped(report.findings));
   std::ranges::stable_sort(all, std::ranges::greater(), [](const findings::Finding& each) {
     return each.needs_attention() ? findings::Severity::fail : each.severity;
   });
@@ -117,13 +114,14 @@ Page overview_screen(const Visit& visit) {
                    {"problems", problems},
                    {"clear", is_clear},
                    {"findings", others},
+                   {"assumptions", findings::assumptions_text(report.findings)},
                    {"has_findings", !others.empty()},
                    {"kinds", kinds},
                    {"oldest", oldest},
                    {"has_oldest", !oldest.empty()},
                    {"notes", notes},
                    {"sees_dispatches", overview.sees_dispatches}};
-  add_latest_recoveries(visit.connection, values);
+  add_latest_recoveries(visit.stores, values);
   return {"overview", report.headline(), std::move(values)};
 }
 

@@ -4,6 +4,7 @@
 #include "cli/findings/examiner.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
+#include "cli/stores/job_stores.hpp"
 #include "cli/web/page.hpp"
 
 namespace ql3::cli::web {
@@ -11,14 +12,15 @@ namespace ql3::cli::web {
 inline constexpr std::size_t jobs_per_page = 100;
 
 struct Visit {
-  Connection& connection;
+  Connection& connection;  // for dispatches, and for a watcher's copy of its queue
+  stores::JobStores& stores;
   const Fields& fields;
   const std::string& dsn;  // for suggested commands
   findings::Examiner& examiner;
 };
 
 // Also finds a healthy job that ql3 watch has not mirrored.
-std::optional<oncall::Job> find_job(Connection& connection, const std::string& kind,
+std::optional<oncall::Job> find_job(const Visit& visit, const std::string& kind,
                                     const std::string& id);
 
 Page overview_screen(const Visit& visit);

@@ -25,8 +25,15 @@ constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"
     " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
     " pg_catalog.current_setting('transaction_read_only') = 'on',"
-    " pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', 'EXECUTE'),"
     " SESSION_USER, pg_catalog.pg_is_in_recovery()";
+
+// Only a member of their owner sees the tables ql3_watch_*, and it may also change them.
+bool may_operate(stores::JobStores& stores) {
+  const char* const statement =
+      "SELECT pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', "
+      "'EXECUTE')";
+  return !stores.shared().empty() || oncall::fetch(*stores.control(), statement).at(0).flag(0);
+}
 
 const WebRoute& find_web_route(const Request& request) {
   for (const WebRoute& route : web_routes) {
@@ -67,8 +74,11 @@ Page database_error_page(const StoreError& error, const Request& request) {
 
 Site::Site(SiteOptions options)
     : options_(std::move(options)),
-      examiner_(*oncall::queue_facts(),
-                {.max_wait = findings::default_max_wait, .oldest_jobs = 5, .covers_setup = true}) {
+      examiner_(*oncall::queue_facts(), {.max_wait = findings::default_max_wait,
+                                         .oldest_jobs = 5,
+                                         .covers_setup = true,
+                                         .lists_shared_queues = true,
+                                         .counts_fates = true}) {
   try {
     oncall::queue_facts()->read([this](inspect::QueueReader& reader) {
       database_ =
@@ -79,8 +89,9 @@ Site::Site(SiteOptions options)
   }
   options_.connection.read_write = false;
   Connection connection(options_.connection);
-  oncall::fetch(connection, "SELECT FROM ql3.job_kinds");
-  failed_checks(connection);
+  stores::JobStores stores(connection);
+  stores.kinds();
+  if (stores.control() != nullptr) failed_checks(connection);
 }
 
 // ql3_ready compares the whole catalog, which is too slow for every refresh.
@@ -90,7 +101,9 @@ std::vector<std::string> Site::failed_checks(Connection& connection) {
   if (now < checks_expire_) return failed_checks_;
   failed_checks_.clear();
   for (const ReadyCheck& check : ask_ready(connection)) {
-    if (check.error && !check.ok) failed_checks_.push_back(check.name + ": " + check.detail);
+    if (!check.forbids(watch::is_routed() ? "recovery" : "")) continue;
+    const char* const server = watch::is_routed() ? "private server of ql3 watch: " : "";
+    failed_checks_.push_back(check.name + ": " + server + check.detail);
   }
   checks_expire_ = now + std::chrono::minutes(1);
   return failed_checks_;
@@ -108,19 +121,20 @@ Page Site::open_screen(const Request& request) {
   Connection connection(options_.connection);
   const oncall::Row session = oncall::fetch(connection, web_session_statement).at(0);
   const bool is_read_only = session.flag(3);
-  const bool is_operator = session.flag(4);
+  stores::JobStores stores(connection);
+  const bool is_operator = may_operate(stores);
   if (is_action && is_read_only)
     throw HttpError(409, "This server is a standby or read-only. Connect to the primary.");
   if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
 
-  Page page = route.screen({connection, request.fields, options_.dsn, examiner_});
-  page.values.emplace("session", Values{{"role", watch::is_routed() ? session[5] : session[0]},
+  Page page = route.screen({connection, stores, request.fields, options_.dsn, examiner_});
+  page.values.emplace("session", Values{{"role", watch::is_routed() ? session[4] : session[0]},
                                         {"database", watch::is_routed() ? database_ : session[1]},
                                         {"read_at", session[2]}});
-  page.values.emplace("standby", session.flag(6));
+  page.values.emplace("standby", session.flag(5));
   page.values.emplace("can_act", options_.allow_actions && is_operator && !is_read_only);
   page.values.emplace("token", access_.form_token());
-  if (request.path == "/") {
+  if (request.path == "/" && stores.control() != nullptr) {
     const std::vector<std::string> checks = failed_checks(connection);
     page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
   }

@@ -20,7 +20,7 @@ Values present_state(const Visit& visit, const oncall::Job& shown) {
   if (!watch::WatcherRequest(visit.connection, shown.kind, {shown.id}).wait()) {
     throw HttpError(504, "ql3 watch could not look up this job in the queue.");
   }
-  const auto job = oncall::read_job(visit.connection, shown.kind, shown.id);
+  const auto job = visit.stores.of(shown.kind).find(shown.id);
   return job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
 }
 
@@ -41,7 +41,7 @@ Milliseconds requested_grace(const Fields& fields) {
 Page confirm_stop(const Visit& visit, const ValueList& hidden) {
   const oncall::Job shown = job_to_stop(visit.fields);
   const Values item = present_state(visit, shown);
-  const oncall::StopReply plan = oncall::WorkerStop(visit.connection, shown).check();
+  const oncall::StopReply plan = oncall::WorkerStop(visit.stores.of(shown.kind), shown).check();
   if (plan.result != "eligible") return stop_rejected(item, plan.result);
 
   ValueList others;
@@ -71,15 +71,15 @@ Page perform_stop(const Visit& visit) {
   const oncall::Job shown = job_to_stop(visit.fields);
   const Milliseconds grace = requested_grace(visit.fields);
   Values item = present_state(visit, shown);
-  const oncall::StopReply reply =
-      oncall::WorkerStop(visit.connection, shown).request(visit.fields.require("reason"), grace);
+  const oncall::StopReply reply = oncall::WorkerStop(visit.stores.of(shown.kind), shown)
+                                      .request(visit.fields.require("reason"), grace);
   if (reply.result != "requested") return stop_rejected(item, reply.result);
   item.erase("state");
   item.emplace("outcome", "Requested: stop " + reply.worker + ".");
   item.insert_or_assign(
       "summary", fmt::format("The worker gets SIGTERM after its next renewal, unless this attempt "
                              "has ended by then, and is killed {} later. The job's page shows "
-                             "when a supervisor has requeued it.",
+                             "when ql3 has requeued it.",
                              to_text(grace)));
   return {"results", "Stop requested", {{"items", ValueList{item}}}};
 }

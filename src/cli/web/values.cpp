@@ -1,5 +1,6 @@
 #include "cli/web/values.hpp"
 
+#include "cli/oncall/history.hpp"
 #include "cli/oncall/job_details.hpp"
 
 namespace ql3::cli::web {
@@ -19,6 +20,7 @@ Values values_of(const oncall::Job& job) {
           {"type", job.type.empty() ? false : Value(job.type)},
           {"age", age_text(job)},
           {"worker", job.worker.text()},
+          {"brief_worker", job.worker.brief()},
           {"reason", job.reason},
           {"run", job.run_id},
           {"checked", oncall::ago(job.check_age)},
@@ -35,9 +37,9 @@ Values values_of_unlisted(const std::string& kind, const std::string& id) {
       {"kind", kind}};
 }
 
-Values values_of_unlisted(Connection& connection, const std::string& kind, const std::string& id) {
-  Values values = values_of_unlisted(kind, id);
-  values.insert_or_assign("summary", oncall::summary_of_unlisted(connection, kind, id));
+Values values_of_unlisted(oncall::JobStore& store, const std::string& id) {
+  Values values = values_of_unlisted(store.kind(), id);
+  values.insert_or_assign("summary", oncall::summary_of_unlisted(store, id));
   return values;
 }
 

@@ -12,7 +12,7 @@ Values values_of(const oncall::Job& job);
 Values values_of(const oncall::Attempt& attempt);
 Values values_of_unlisted(const std::string& kind, const std::string& id);
 // The same, with what ql3 remembers of the job.
-Values values_of_unlisted(Connection& connection, const std::string& kind, const std::string& id);
+Values values_of_unlisted(oncall::JobStore& store, const std::string& id);
 
 // A form names a job as ATTEMPT:ID. The id is encoded because browsers change line breaks.
 oncall::Job parse_selection(const std::string& kind, const std::string& selection);

@@ -25,7 +25,7 @@ Values worker_values(const oncall::WorkerSummary& worker) {
 }  // namespace
 
 Page workers_screen(const Visit& visit) {
-  const oncall::WorkerList list = oncall::read_workers(visit.connection, visit.fields.find("kind"));
+  const oncall::WorkerList list = visit.stores.read_workers(visit.fields.find("kind"));
   ValueList gaps(list.gaps.begin(), list.gaps.end());
   ValueList workers;
   for (const oncall::WorkerSummary& worker : list.workers) {

@@ -17,7 +17,9 @@ class Outcome:
         self.control = None  # the value of --control, which all commands but ql3 doctor then read
 
     def launch(self, *words):
-        return self.site.start(PROGRAM, *words, **({"QL3_DSN": self.control} if self.control and "doctor" not in words else {}))
+        """No screen and no printed remedy may need server programs."""
+        control = {"QL3_DSN": self.control} if self.control and "doctor" not in words else {}
+        return self.site.start(PROGRAM, *words, QL3_POSTGRES_BIN="/nonexistent", **control)
 
     def is_supervised(self):
         return any(each.poll() is None for each in self.supervisors)

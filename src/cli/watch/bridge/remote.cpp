@@ -8,13 +8,11 @@ namespace ql3::cli::watch {
 
 namespace {
 
-constexpr Clock::Length remote_call_limit = std::chrono::seconds(5);
-
 // With row_security off, a policy that could hide jobs raises an error instead.
 constexpr const char* remote_call_start =
     "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
     "SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL row_security = off;"
-    "SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '4s'; SET LOCAL jit = off;"
+    "SET LOCAL lock_timeout = '100ms'; SET LOCAL jit = off;"
     // Side tables that were analyzed while empty would get a quadratic plan.
     "SET LOCAL enable_material = off;"
     "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, YMD';"
@@ -58,14 +56,16 @@ Result Remote::attempt(const std::function<Result()>& work) {
   }
 }
 
-Result Remote::run(const Scope& scope, const std::string& script) {
+Result Remote::run(const Scope& scope, const std::string& script, Clock::Length limit) {
   const std::string check = may_write_ ? require_writable_session : require_primary_session;
-  return connection_.query_script(remote_call_start + check + scope.script() + script,
-                                  remote_call_limit);
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(limit).count() - 1;
+  const std::string timeout = "SET LOCAL statement_timeout = '" + std::to_string(seconds) + "s';";
+  return connection_.query_script(remote_call_start + timeout + check + scope.script() + script,
+                                  limit);
 }
 
-Result Remote::call(const Scope& scope, const std::string& statements) {
-  return attempt([&] { return run(scope, statements); });
+Result Remote::call(const Scope& scope, const std::string& statements, Clock::Length limit) {
+  return attempt([&] { return run(scope, statements, limit); });
 }
 
 // Returns nullopt if the plain script must run.

@@ -16,6 +16,8 @@
 
 namespace ql3::cli::watch {
 
+inline constexpr Clock::Length remote_call_limit = std::chrono::seconds(5);
+
 // Each call is one transaction with pinned settings and one round trip, also through a pooler.
 // Thread rule: any thread.
 class Remote {
@@ -25,7 +27,8 @@ class Remote {
 
   // Returns the rows of the last SELECT. Throws StoreError, also on a standby, and with
   // read_write in any read-only session.
-  Result call(const Scope& scope, const std::string& statements);
+  Result call(const Scope& scope, const std::string& statements,
+              Clock::Length limit = remote_call_limit);
   Result call(const Scope& scope, const Recurring& statements);
 
   // See Connection. Other calls wait for await_notification().
@@ -34,7 +37,8 @@ class Remote {
 
  private:
   Result attempt(const std::function<Result()>& work);
-  Result run(const Scope& scope, const std::string& script);
+  Result run(const Scope& scope, const std::string& script,
+             Clock::Length limit = remote_call_limit);
   std::optional<Result> run_prepared(const Scope& scope, const Recurring& statements);
 
   const bool may_write_;

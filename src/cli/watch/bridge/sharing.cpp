@@ -13,7 +13,6 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/output.hpp"
 #include "cli/watch/bridge/outbox.hpp"
-#include "cli/watch/bridge/wrapper_verdicts.hpp"
 
 namespace ql3::cli::watch {
 
@@ -192,15 +191,14 @@ void Sharing::load(Share& share, const Result& shared, int row) {
     return control_.query(statement, parameters, control_call_limit);
   };
   try {
-    const bool lacks_watcher = share.source.by_wrappers() && !self_.supervises;
-    const Parameter reports =
-        lacks_watcher ? report_of_wrappers(queue_, share.source) : shared.optional_text(row, 0);
+    const Parameter reports = shared.optional_text(row, 0);
     share.loaded_versions = cache("SELECT ql3_cache.load_reports($1, $2)", reports).text(0, 0);
     if (const Parameter requeues = shared.optional_text(row, 1)) {
       cache("SELECT ql3_cache.load_history($1, $2)", requeues);
     }
     share.loaded_entry = shared.optional_text(row, 2);
-    cache("SELECT ql3_cache.load_job_checks($1, $2)", self_.supervises ? "true" : "false");
+    const Parameter kind = share.source.kind;
+    control_.query("SELECT ql3_cache.load_job_checks($1)", {&kind, 1}, control_call_limit);
   } catch (const StoreError& error) {
     log_failed_exchange(share.source.kind, error);
   }

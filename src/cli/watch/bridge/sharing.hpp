@@ -16,7 +16,6 @@ struct Participant {
   std::string name;
   bool publishes = false;  // it supervises until it is stopped
   bool has_cache = false;  // its control database is a private server
-  bool supervises = true;
 };
 
 // When the periodic exchange after `last` is due. All kinds get the same times, so that they can

@@ -11,8 +11,6 @@
 
 namespace ql3::cli::watch {
 
-namespace {
-
 // The extension skips other rows too. The planner expects one row in 200 to pass a plain BETWEEN,
 // and would then join and sort the whole source to find the first batch.
 std::string usable_job_condition() {
@@ -21,6 +19,8 @@ std::string usable_job_condition() {
       " AND CASE WHEN octet_length(s.id::text) BETWEEN 1 AND {} THEN true END IS NOT NULL",
       id_max);
 }
+
+namespace {
 
 std::string select_batch(const Source& source, const std::string& columns,
                          const SurveyPosition& from) {

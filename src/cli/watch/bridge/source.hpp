@@ -55,6 +55,9 @@ struct Source : SourceName {
                          const std::optional<SurveyPosition>& from = {}) const;
 };
 
+// The condition on a row `s` of a source that makes it a job.
+std::string usable_job_condition();
+
 // What is wrong with a row that cannot be a job, in the extension's words. Throws StoreError.
 std::optional<std::string> find_invalid_row(Remote& queue, const SourceName& name);
 

@@ -64,7 +64,7 @@ std::set<std::string> Synchronizer::settled_kinds() noexcept {
   return settled;
 }
 
-// One call repeats only some, and a command on a temporary server must see them all.
+// One call repeats only some, and an operator's command must see them all.
 void Synchronizer::repeat_holds(const Source& source, const std::string& holds) {
   for (std::int64_t before = std::numeric_limits<std::int64_t>::max();;) {
     const std::int64_t left =

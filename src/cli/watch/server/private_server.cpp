@@ -117,9 +117,8 @@ ConnectionOptions private_superuser(const PrivateAddress& address) {
 
 }  // namespace
 
-PrivateServer::PrivateServer(std::filesystem::path state, Lifetime lifetime)
+PrivateServer::PrivateServer(std::filesystem::path state)
     : state_(std::move(state)),
-      lifetime_(lifetime),
       lock_(lock_state_directory(state_)),
       log_(open_state_file(state_ / "server.log", O_WRONLY | O_APPEND | O_TRUNC)),
       address_(state_),
@@ -186,7 +185,6 @@ void PrivateServer::start(const std::vector<std::string>& kinds) {
   std::vector<std::string> command = {programs_ / "postgres", "-D", state_ / "data"};
   for (const char* setting : private_server_settings)
     command.push_back(std::string("--") + setting);
-  if (lifetime_ == Lifetime::temporary) command.emplace_back("--fsync=off");
   postmaster_ = start_server_program(command, lock_.number(), log_.number());
 
   const Clock::Time deadline = BootClock::now() + private_start_limit;
@@ -222,7 +220,6 @@ bool PrivateServer::has_exited() noexcept {
 void PrivateServer::stop() noexcept {
   for (const int signal : {SIGINT, SIGQUIT, SIGKILL}) {
     if (has_exited()) return;
-    if (signal == SIGINT && lifetime_ == Lifetime::temporary) continue;  // nothing to save
     kill(postmaster_, signal);
     const Clock::Time deadline = BootClock::now() + private_stop_limit;
     while (!has_exited() && BootClock::now() < deadline) {

@@ -14,10 +14,8 @@ namespace ql3::cli::watch {
 
 class PrivateServer {
  public:
-  enum class Lifetime { lasting, temporary };
-
-  // Locks the state directory. The caller deletes that of a temporary server.
-  explicit PrivateServer(std::filesystem::path state, Lifetime lifetime = Lifetime::lasting);
+  // Locks the state directory.
+  explicit PrivateServer(std::filesystem::path state);
   ~PrivateServer();
 
   // Creates or upgrades the data directory, starts the server and grants the kinds. Call it from
@@ -41,7 +39,6 @@ class PrivateServer {
   std::string last_error() const;
 
   const std::filesystem::path state_;
-  const Lifetime lifetime_;
   const Descriptor lock_;
   const Descriptor log_;
   const PrivateAddress address_;

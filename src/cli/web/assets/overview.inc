@@ -40,6 +40,7 @@
     {{/counts}}
   </div>
   {{#waiting}}<p class="waiting muted">Waiting: {{waiting}}.</p>{{/waiting}}
+  {{#fates}}<p class="waiting muted">Last 7 days: {{fates}}.</p>{{/fates}}
 </section>
 {{/kinds}}
 {{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
@@ -57,6 +58,7 @@
   </div>
   {{/findings}}
 </div>
+<p class="muted">{{assumptions}}</p>
 {{/has_findings}}
 
 {{#has_oldest}}
@@ -65,7 +67,7 @@
   {{#oldest}}
   <div class="item">
     <a href="{{link}}">{{name}}</a>
-    <p><b>{{age}}</b> on worker {{worker}}</p>
+    <p><b>{{age}}</b>, {{brief_worker}}</p>
     <span class="badge" data-state="{{state}}">{{state}}</span>
   </div>
   {{/oldest}}

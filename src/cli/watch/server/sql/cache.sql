@@ -82,10 +82,10 @@ BEGIN
   RETURN NULL;
 END $$;
 
--- Shows the results of other watchers' custom probes. Call it after load_reports(). A server that
--- supervises checks each job itself and keeps its schedule: there, a current "running" only covers
+-- Shows the results of other watchers' custom probes. Call it after load_reports(). This watcher
+-- checks each job itself and keeps its schedule, so a current "running" only covers
 -- the note of a probe that cannot see the job's worker, as on a host with its own process table.
-CREATE FUNCTION ql3_cache.load_job_checks(job_kind text, supervises boolean) RETURNS void
+CREATE FUNCTION ql3_cache.load_job_checks(job_kind text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   found_elsewhere ql3_cache.job_check[] := ARRAY(
@@ -103,19 +103,6 @@ DECLARE
      WHERE stored.kind = job_kind AND checked IS NOT NULL
      ORDER BY id, (r ->> 3)::timestamptz DESC, is_alive DESC, checked DESC);
 BEGIN
-  IF NOT supervises THEN
-    INSERT INTO ql3.run_recovery_controls AS c (kind, id, state, run_id, status, lost_at, observed_at,
-                                                version, next_claim_at, due_at, failure_count, detail)
-    SELECT job_kind, id, 'retry', run_id, status, lost_at, checked, 0, due, due, 0, note
-      FROM unnest(found_elsewhere)
-        ON CONFLICT (kind, id) DO UPDATE
-       SET (state, run_id, status, lost_at, observed_at, next_claim_at, due_at, detail)
-         = ('retry', excluded.run_id, excluded.status, excluded.lost_at, excluded.observed_at,
-            excluded.next_claim_at, excluded.due_at, excluded.detail)
-     WHERE c.state = 'retry' OR c.state <> 'manual' AND excluded.observed_at > c.observed_at
-           AND (c.state = 'available' OR (c.run_id, c.lost_at) <> (excluded.run_id, excluded.lost_at));
-    RETURN;
-  END IF;
   -- The history has the note that was covered.
   UPDATE ql3.run_recovery_controls AS c
      SET detail = (SELECT note FROM ql3.judgements AS j WHERE (j.kind, j.id) = (c.kind, c.id)

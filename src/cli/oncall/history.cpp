@@ -1,0 +1,108 @@
+#include "cli/oncall/history.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/oncall/job_details.hpp"
+#include "cli/oncall/queue_facts.hpp"
+
+namespace ql3::cli::oncall {
+
+namespace {
+
+std::string recovery_columns() {
+  return "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
+         age_of("judged_at") + ", evidence, (EXTRACT(epoch FROM judged_at) * 1000000)::bigint";
+}
+
+// Empty unless the evidence is that of a wrapper.
+std::string end_of_worker(const nlohmann::json& evidence) {
+  const std::string ended = inspect::text_of(evidence, "ended");
+  if (ended == "presumed") return "was presumed dead";
+  if (ended == "expired") return "did not renew its lease";
+  if (ended == "child_exited") return "lost the job's process";
+  if (ended != "exited") return {};
+  if (const auto signal = inspect::number_of(evidence, "signal"))
+    return fmt::format("was killed by signal {}", *signal);
+  const auto status = inspect::number_of(evidence, "exit_status");
+  return status ? fmt::format("exited with status {}", *status) : "exited";
+}
+
+// The extension and earlier releases store no fate. The preset knows that of a job's latest death.
+Recovery recovery_in(const Row& row, bool is_latest_of_job) {
+  const auto evidence = nlohmann::json::parse(row[4], nullptr, false);
+  Recovery recovery{row[0], row[1], row[2], row[2], row.age(3)};
+  const bool is_shutdown = evidence.contains("shutdown") && evidence.at("shutdown") == true;
+  recovery.is_notable = is_shutdown || inspect::text_of(evidence, "ended") == "presumed";
+
+  const std::string fate = inspect::text_of(evidence, "fate");
+  QueueFacts* const facts = queue_facts();
+  recovery.has_failed = fate == "failed" || (fate.empty() && is_latest_of_job && facts != nullptr &&
+                                             facts->was_failed(recovery.kind, recovery.id));
+
+  const std::string host = inspect::text_of(evidence, "host");
+  if (const std::string end = end_of_worker(evidence); !end.empty() && !host.empty()) {
+    recovery.brief_cause =
+        fmt::format("worker on {} {}{}", host, end, is_shutdown ? " after it was shut down" : "");
+  }
+  return recovery;
+}
+
+}  // namespace
+
+std::optional<Recovery> last_recovery(JobStore& store, const std::string& id) {
+  if (!store.can_read_logs()) return std::nullopt;
+  const std::vector<Row> rows = store.read_logs(
+      recovery_columns() +
+          " FROM @history@ WHERE kind = @kind@ AND id = @id@ AND result = 'concluded' LIMIT 1",
+      id);
+  if (rows.empty()) return std::nullopt;
+  return recovery_in(rows.front(), true);
+}
+
+std::vector<Recovery> latest_recoveries(std::span<JobStore* const> stores, std::size_t limit) {
+  // A watcher loads the requeues of other watchers later, so only the time gives the order.
+  const std::string query = fmt::format(
+      "{} FROM (SELECT * FROM @history@ LIMIT 10000) AS recent WHERE result = 'concluded'"
+      " AND kind <> 'dispatch' AND @kind@ IN (kind, '') ORDER BY judged_at DESC LIMIT {}",
+      recovery_columns(), limit);
+  std::vector<Row> rows;
+  for (JobStore* const store : stores)
+    std::ranges::move(store->read_logs(query, {}), std::back_inserter(rows));
+  std::ranges::stable_sort(rows, std::ranges::greater(),
+                           [](const Row& row) { return row.number(5); });
+  std::vector<Recovery> latest;
+  std::set<std::pair<std::string, std::string>> seen;
+  for (const Row& row : rows) {
+    if (latest.size() == limit) break;
+    latest.push_back(recovery_in(row, seen.emplace(row[0], row[1]).second));
+  }
+  return latest;
+}
+
+std::string summary_of_unlisted(JobStore& store, const std::string& id) {
+  const std::optional<Recovery> last = last_recovery(store, id);
+  if (!last) {
+    const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);
+    if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;
+    if (!store.can_read_logs()) return start + ", so there is nothing to recover.";
+    return start +
+           ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
+           "id.";
+  }
+  if (last->has_failed)
+    return fmt::format("Job {} was not requeued, but failed {}.", id, last->text());
+  std::string fate = "It awaits its next attempt or has ended";
+  QueueFacts* const facts = queue_facts();
+  if (const auto left =
+          facts != nullptr ? facts->unfinished(store.kind(), {&id, 1}) : std::nullopt) {
+    fate = left->empty() ? "It has since finished, failed or been removed"
+                         : "It awaits its next attempt";
+  }
+  return fmt::format("Job {} was recovered {}. {}.", id, last->text(), fate);
+}
+
+}  // namespace ql3::cli::oncall
