@@ -25,6 +25,7 @@ struct DoctorOptions {
   DatabaseOptions database;
   oncall::Seconds max_wait;
   oncall::Seconds max_age;
+  bool is_verbose = false;
   bool tests_notify = false;
   std::string notify_url;
 };
@@ -70,13 +71,16 @@ std::string diagnosis_headline(const findings::Report& report) {
   return fmt::format("database {}, {}, {}", report.database, queues, watcher);
 }
 
-void print_diagnosis_text(findings::Report report, const std::string& dsn) {
+void print_diagnosis_text(findings::Report report, const std::string& dsn, bool is_verbose) {
   constexpr std::size_t subject_width_max = 32;
+  const std::string assumptions = is_verbose ? "" : findings::assumptions_text(report.findings);
+  if (!is_verbose) report.findings = findings::with_workers_grouped(report.findings);
   for (findings::Finding& finding : report.findings) {
     if (finding.subject.empty() && report.kinds.size() > 1) finding.subject = finding.kind;
     if (!finding.title.empty()) finding.subject.clear();
   }
-  const std::vector<findings::Finding> shown = findings::condensed(report.findings);
+  const std::vector<findings::Finding> shown =
+      is_verbose ? report.findings : findings::condensed(report.findings);
   std::size_t width = 0;
   for (const findings::Finding& finding : shown) {
     width = std::clamp(finding.subject.size(), width, subject_width_max);
@@ -91,6 +95,7 @@ void print_diagnosis_text(findings::Report report, const std::string& dsn) {
                     printable(statement_of(finding)));
     fmt::print("{}\n", findings::with_fix(cause, printable_command(finding.full_fix(dsn))));
   }
+  if (!assumptions.empty()) fmt::print("{}\n", assumptions);
 }
 
 // The URL is a secret, so no message has it.
@@ -140,7 +145,7 @@ int run_doctor(const DoctorOptions& options) {
   if (options.database.json) {
     print_diagnosis_json(report, options.database.dsn);
   } else {
-    print_diagnosis_text(report, options.database.dsn);
+    print_diagnosis_text(report, options.database.dsn, options.is_verbose);
   }
   return report.has_failure() ? not_converged : done;
 }
@@ -151,6 +156,7 @@ Run declare_doctor(CLI::App& app) {
   if (const char* const url = std::getenv("QL3_NOTIFY")) options->notify_url = url;
   add_dsn_option(app, options->database.dsn);
   app.add_flag("--json", options->database.json, "print the result as JSON");
+  app.add_flag("--verbose", options->is_verbose, "print a line for each worker, with its evidence");
   add_max_wait(app, options->max_wait, "default 5min");
   add_max_age(app, options->max_age);
   app.add_flag("--test-notify", options->tests_notify, "also post a test message to QL3_NOTIFY");

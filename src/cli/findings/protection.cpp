@@ -153,12 +153,24 @@ Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> al
   text += oncall::duration_text(wrapper.presume_after ? *wrapper.presume_after + presumption_delay
                                                       : wrapper.lease.value_or(0) * 3 / 2);
   if (!has_witness) text += ", counted from its successor's start";
-  text += fmt::format("; this assumes that the wrapped command ends with the worker; {}",
-                      basis_of(proof));
-  if (wrapper.presume_after) return {Severity::ok, "protected", {}, {}, text};
-  text += fmt::format("; it runs under the lease, so it is frozen after {} without the database",
-                      oncall::duration_text(wrapper.lease.value_or(0)));
-  return {Severity::ok, "protected", {}, {}, text, "--presume-dead 60s avoids that"};
+  constexpr const char* assumption = "the wrapped command ends with the worker";
+  Finding finding{Severity::ok,
+                  "protected",
+                  {},
+                  {},
+                  fmt::format("{}; this assumes that {}; {}", text, assumption, basis_of(proof))};
+  finding.result = text + (proof == Proof::tag_only ? "; no job was seen yet" : "");
+  finding.assumptions = {assumption};
+  if (proof == Proof::marked_row)
+    finding.assumptions.emplace_back("a worker runs the jobs it marks");
+  if (wrapper.presume_after) return finding;
+  const std::string freezing =
+      fmt::format("; it runs under the lease, so it is frozen after {} without the database",
+                  oncall::duration_text(wrapper.lease.value_or(0)));
+  finding.text += freezing;
+  finding.result += freezing;
+  finding.fix = "--presume-dead 60s avoids that";
+  return finding;
 }
 
 }  // namespace ql3::cli::findings
