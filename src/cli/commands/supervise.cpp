@@ -20,13 +20,11 @@
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
-#include "cli/notify/deliverer.hpp"
-#include "cli/notify/notifier.hpp"
 #include "cli/options/max_wait.hpp"
 #include "cli/output.hpp"
 #include "cli/signals.hpp"
 #include "cli/supervise/cell.hpp"
-#include "cli/supervise/metrics.hpp"
+#include "cli/supervise/outlets.hpp"
 #include "cli/supervise/probes.hpp"
 #include "cli/supervise/report_output.hpp"
 #include "cli/supervise/service_manager.hpp"
@@ -144,12 +142,6 @@ class Ends {
   int worst_ = done;
 };
 
-// Nothing may be destroyed under a thread that still runs.
-[[noreturn]] void leave_behind(const char* what, int code) {
-  log::warn("{}", what);
-  _exit(code);
-}
-
 // Without an address the port would be open to everybody.
 std::string address_fault(const std::string& text) {
   const std::size_t colon = text.rfind(':');
@@ -190,22 +182,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   const ServiceManager manager;
   const SignalWatch signals("stopping after the current check", "stopping at once");
   Printer printer(options);
-  const std::int64_t max_wait = options.max_wait.value_or(findings::default_max_wait);
-  std::optional<Metrics> metrics;
-  if (!options.metrics.empty())
-    metrics.emplace(options.metrics, options.dsns, options.queue_dsns, max_wait);
-  std::optional<notify::Notifier> notifier;
-  if (!options.notify.empty() && !options.once && !options.until_converged && !options.dry_run) {
-    notifier.emplace(notify::NotifyOptions{options.notify, *options.owner, options.dsns,
-                                           options.queue_dsns, options.kinds, max_wait,
-                                           options.recheck});
-  }
-  std::optional<notify::Deliverer> deliverer;
-  if (!options.on_recovery.empty()) {
-    deliverer.emplace(notify::Receiver(options.on_recovery, options.probe_ca),
-                      notify::DeliveryOptions{options.queue_dsns.front(), options.kinds,
-                                              probes.timeout, options.interval});
-  }
+  Outlets outlets(options, probes.timeout);
   std::deque<Pulse> pulses(options.dsns.size());
   std::deque<Cell> cells;
   for (const std::string& dsn : options.dsns) {
@@ -223,7 +200,7 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
         if (left == 0) manager.tell("READY=1");
       },
       [&](int cell, int pass, const PassReport& report, const Presumptions& presumed) {
-        if (metrics) metrics->count(cell, report, presumed);
+        outlets.count(cell, report, presumed);
         printer(cell, pass, report, presumed);
         manager.tell(fmt::format("STATUS=cell {} pass {}: {}", cell, pass, pass_counters(report)));
       }};
@@ -249,18 +226,8 @@ int supervise(const SuperviseOptions& given, const CellStores& stores) {
   if (abandoned) {
     leave_behind("exiting without waiting for a probe that ignored its cancellation", ends.worst());
   }
-  if (deliverer && (options.once || options.until_converged)) {
-    deliverer->drain(signals.shutdown().drain);
-  }
-  if (deliverer && !deliverer->stop()) {
-    leave_behind("exiting while a call for --on-recovery is still in progress", ends.worst());
-  }
-  if (metrics && !metrics->stop()) {
-    leave_behind("exiting while a read for the metrics is still in progress", ends.worst());
-  }
-  if (notifier && !notifier->stop()) {
-    leave_behind("exiting while a read for --notify is still in progress", ends.worst());
-  }
+  if (options.once || options.until_converged) outlets.drain(signals.shutdown().drain);
+  outlets.stop(ends.worst());
   return ends.worst();
 }
 

@@ -15,6 +15,9 @@
 #include "cli/log.hpp"
 #include "cli/notify/receiver.hpp"
 #include "cli/presets/registration.hpp"
+#include "cli/readiness.hpp"
+#include "cli/supervise/metrics.hpp"
+#include "cli/supervise/reporter.hpp"
 #include "cli/supervise/supervise.hpp"
 #include "cli/watch/bridge/bridge.hpp"
 #include "cli/watch/bridge/mirror_schema.hpp"
@@ -27,6 +30,7 @@
 #include "cli/control/wrappers.hpp"
 #include "cli/watch/upgrade.hpp"
 #include "core/limits.hpp"
+#include "core/names.hpp"
 
 namespace ql3::cli::watch {
 
@@ -159,8 +163,69 @@ struct FoundQueues {
   std::vector<SourceName> sources;
 };
 
+// Attaching a queue to the extension takes it from the wrappers, so a start that would fail later
+// must fail before that.
+void rehearse_start(const WatchOptions& options) {
+  Connection queue(connection_to(options.setup.database));
+  std::vector<std::string> kinds;
+  for (const SourceName& source : sources_of_wrappers(queue)) kinds.push_back(source.kind);
+  if (kinds.empty() || options.setup.consent.dry_run) return;
+  SuperviseOptions supervising = options.supervise;
+  supervising.probes = probes_for_kinds(supervising.probes, kinds);
+  choose_probes(supervising);
+  if (supervising.owner && !is_owner(*supervising.owner))
+    throw std::invalid_argument(
+        "--owner takes up to 128 letters, digits and the characters . _ : -");
+  if (!supervising.metrics.empty()) Metrics::try_address(supervising.metrics);
+  if (const std::string why = unreadiness(queue, "recovery"); !why.empty())
+    throw StoreError("55000", {"the installation is not ready: " + why, "", ""});
+}
+
+// Only --yes or a missing queue leads to a setup. A restart must report an outdated or damaged
+// queue, and not end with a question about it.
+std::vector<SourceName> sources_to_report(const WatchOptions& options) {
+  SetupRequest request = options.setup;
+  request.is_standalone = true;
+  reject_published_tables(request);
+  upgrade_shared_objects(request);
+  Connection connection(connection_to(request.database));
+  std::vector<SourceName> known = registered_sources(connection);
+  bool asks_for_change =
+      request.consent.dry_run || !request.view.empty() || !request.queue.table.name.empty();
+  for (const presets::Queue& queue : presets::detect_queues(connection)) {
+    const std::string& kind = queue.settings.kind;
+    if (!queue.has_columns ||
+        (!request.kinds.empty() && std::ranges::count(request.kinds, kind) == 0))
+      continue;
+    asks_for_change |= std::ranges::count(known, kind, &SourceName::kind) == 0 ||
+                       presets::changes_settings(request.queue, queue);
+  }
+  std::erase_if(known, [&](const SourceName& each) {
+    return !request.kinds.empty() && std::ranges::count(request.kinds, each.kind) == 0;
+  });
+  const bool lacks_queue = known.size() < std::max<std::size_t>(request.kinds.size(), 1);
+  if (asks_for_change || lacks_queue || presets::has_extension(connection))
+    return set_up_sources(request, true);
+  try {
+    if (request.consent.yes) return set_up_sources(request, true);
+  } catch (const StoreError& error) {
+    log::error("cannot upgrade or repair the setup: {}", failure_reason(error));
+  }
+  return known;
+}
+
+int report_on(WatchOptions& options, const std::vector<SourceName>& sources) {
+  SuperviseOptions& reporting = options.supervise;
+  reporting.queue_dsns = {options.setup.database.dsn};
+  const auto is_attached = [](const SourceName& each) { return each.schema.empty(); };
+  if (std::ranges::any_of(sources, is_attached)) reporting.dsns = reporting.queue_dsns;
+  return report_only(reporting);
+}
+
 FoundQueues find_queues(const WatchOptions& options) {
+  if (options.supervise.reports_only) return {false, sources_to_report(options)};
   const bool bridged = needs_bridge(options);
+  if (!bridged) rehearse_start(options);
   if (bridged) {
     reject_published_tables(options.setup);
     upgrade_shared_objects(options.setup);
@@ -214,6 +279,7 @@ int watch_queues(WatchOptions options) {
   supervising.probes = probes_for_kinds(supervising.probes, kinds);
   if (delivers) require_outboxes(options, kinds);
   exit_when_locked_out();
+  if (supervising.reports_only) return report_on(options, sources);
   if (bridged) {
     supervising.kinds = kinds;
     return supervise_through_bridge(options, sources);
@@ -245,6 +311,10 @@ const Command watch_command(
           ->envname(receiver_variable)
           ->type_name("exec:PROGRAM|URL")
           ->excludes("--view");
+      app.add_flag(
+             "--report-only", options->supervise.reports_only,
+             "only serve --metrics, --notify and --on-recovery, and leave recovery to the wrappers")
+          ->excludes("--control", "--probe", "--at-most", "--once", "--until-converged", "--json");
       group_advanced_options(app);
       app.footer("Example: DATABASE_URL=postgres://app@db.example.com/app ql3 watch");
       return [options] { return watch_queues(*options); };

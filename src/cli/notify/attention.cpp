@@ -12,11 +12,12 @@
 
 namespace ql3::cli::notify {
 
-Attention::Attention(const ConnectionOptions& control, const ConnectionOptions& queue,
-                     std::string name, std::vector<std::string> kinds, std::int64_t max_wait)
+Attention::Attention(const std::optional<ConnectionOptions>& control,
+                     const ConnectionOptions& queue, std::string name,
+                     std::vector<std::string> kinds, const findings::ExaminerOptions& examining)
     : control_(control),
       queue_(queue),
-      examiner_(queue_, {.max_wait = max_wait}),
+      examiner_(queue_, examining),
       key_(name),
       name_(std::move(name)),
       kinds_(std::move(kinds)) {}
@@ -25,7 +26,7 @@ Causes Attention::read() {
   findings::Report report;
   queue_.check_session();
   try {
-    report = examiner_.examine(&control_);
+    report = examiner_.examine(control_ ? &*control_ : nullptr);
   } catch (const StoreError& error) {
     report.findings = {findings::failure(
         "unreachable", fmt::format("the database cannot be read ({})", error.what()))};
@@ -99,7 +100,7 @@ void Attention::start(const std::string& fault, std::chrono::seconds fault_life)
     }
     // A role's connections are scarce. The other one stays, because a new session would take
     // several times as long for the same check.
-    control_.drop();
+    if (control_) control_->drop();
     return causes;
   });
 }
@@ -113,7 +114,7 @@ bool Attention::finish(std::chrono::steady_clock::time_point deadline) {
     return !current.contains(each.first) && !previous_.contains(each.first);
   });
   for (const auto& [key, cause] : current) {
-    if (previous_.contains(key)) confirmed_[key] = cause;
+    if (cause.is_event || previous_.contains(key)) confirmed_[key] = cause;
   }
   previous_ = std::move(current);
   return true;

@@ -26,8 +26,9 @@ using Causes = std::map<std::string, Cause>;
 class Attention {
  public:
   // `control` has the extension, and may be the queue's database. No `kinds` means all.
-  Attention(const ConnectionOptions& control, const ConnectionOptions& queue, std::string name,
-            std::vector<std::string> kinds, std::int64_t max_wait);
+  Attention(const std::optional<ConnectionOptions>& control, const ConnectionOptions& queue,
+            std::string name, std::vector<std::string> kinds,
+            const findings::ExaminerOptions& examining);
 
   // Starts a check, unless one is in progress. The check also publishes `fault`, which is why the
   // latest message was not delivered, for `fault_life`.
@@ -36,14 +37,14 @@ class Attention {
   // Waits for the check in progress, and returns whether there is none any more.
   bool finish(std::chrono::steady_clock::time_point deadline);
 
-  // What two checks in a row have agreed on.
+  // What two checks in a row have agreed on, and the events.
   const Causes& confirmed() const { return confirmed_; }
 
  private:
   Causes read();
   void publish(const std::string& fault, std::chrono::seconds life);
 
-  Connection control_;
+  std::optional<Connection> control_;
   oncall::QueueFacts queue_;
   findings::Examiner examiner_;
   const std::string key_;

@@ -36,10 +36,11 @@ std::vector<Cause> causes_not_in(const Causes& causes, const Causes& others) {
 }  // namespace
 
 Notifier::Notifier(NotifyOptions options) : options_(std::move(options)) {
-  for (std::size_t at = 0; at < options_.control_dsns.size(); ++at) {
-    databases_.emplace_back(notifier_connection(options_.control_dsns[at]),
-                            notifier_connection(options_.queue_dsns.at(at)),
-                            fmt::format("database {}", at + 1), options_.kinds, options_.max_wait);
+  for (std::size_t at = 0; at < options_.queue_dsns.size(); ++at) {
+    std::optional<ConnectionOptions> control;
+    if (!options_.control_dsns.empty()) control = notifier_connection(options_.control_dsns.at(at));
+    databases_.emplace_back(control, notifier_connection(options_.queue_dsns.at(at)),
+                            fmt::format("database {}", at + 1), options_.kinds, options_.examining);
   }
   thread_ = std::async(std::launch::async, &Notifier::run, this);
 }

@@ -14,10 +14,10 @@ namespace ql3::cli::notify {
 struct NotifyOptions {
   std::string url;  // a secret
   std::string watcher;
-  std::vector<std::string> control_dsns;
-  std::vector<std::string> queue_dsns;  // in the same order
+  std::vector<std::string> control_dsns;  // may be empty
+  std::vector<std::string> queue_dsns;    // in the same order
   std::vector<std::string> kinds;
-  std::int64_t max_wait = 0;  // in seconds
+  findings::ExaminerOptions examining;
   Clock::Length period{};
 };
 

@@ -64,8 +64,44 @@ void add_gauge_sample(prometheus::MetricFamily& family, const JobGaugeLabels& la
   sample.gauge.value = value;
 }
 
-std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
-                                                      const findings::Report& report,
+// What ql3_recovery_times() returns, from the tables ql3_watch_*.
+constexpr const char* shared_recovery_times = R"(
+SELECT count(*), percentile_disc(0.5) WITHIN GROUP (ORDER BY seconds), max(seconds)
+  FROM (SELECT greatest(date_part('epoch', requeued_at)::numeric
+                        - greatest((evidence -> 'missing_since')::numeric,
+                                   date_part('epoch', lost_at)::numeric), 0)
+          FROM (SELECT * FROM {}.ql3_watch_history ORDER BY entry DESC LIMIT 10000) AS recent
+         WHERE kind = '{}' AND requeued_at > now() - interval '1 h' AND isfinite(lost_at)
+           AND jsonb_typeof(evidence -> 'missing_since') = 'number') AS measured (seconds)
+HAVING count(*) > 0)";
+
+using RecoveryTimes =
+    std::map<std::string, std::vector<oncall::Row>>;  // at most one row for each kind
+
+RecoveryTimes read_recovery_times(Connection* control, oncall::QueueFacts& facts,
+                                  const findings::Report& report) {
+  RecoveryTimes times;
+  for (const watch::SourceName& source : report.shared_sources) {
+    std::vector<oncall::Row>& rows = times[source.kind];
+    if (!source.is_shared() || source.is_damaged) continue;
+    facts.read([&](inspect::QueueReader& reader) {
+      rows = oncall::rows_of(watch::query_pinned(
+          reader.connection(), watch::set_local_role(source.owner) +
+                                   fmt::format(shared_recovery_times, source.schema, source.kind)));
+    });
+  }
+  for (const auto& entry : report.overview.kinds) {
+    const auto [rows, is_new] = times.try_emplace(entry.first);
+    if (!is_new || control == nullptr) continue;
+    rows->second = oncall::fetch(
+        *control, "SELECT jobs, median_seconds, max_seconds FROM ql3.ql3_recovery_times($1::text)",
+        {entry.first});
+  }
+  return times;
+}
+
+std::vector<prometheus::MetricFamily> read_job_gauges(const findings::Report& report,
+                                                      const RecoveryTimes& times,
                                                       const std::string& cell) {
   std::vector<prometheus::MetricFamily> gauges = empty_job_gauges();
   const oncall::Overview& overview = report.overview;
@@ -79,12 +115,10 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
                      {{"cell", cell}, {"kind", key[0]}, {"check", key[1]}, {"level", key[2]}},
                      count);
   }
-  bool all_readable = true;
+  bool all_readable = std::ranges::none_of(
+      report.attention(), [](const findings::Finding& each) { return each.check == "no_queue"; });
   for (const auto& [kind, counts] : overview.kinds) {
-    for (const oncall::Row& row : oncall::fetch(
-             connection,
-             "SELECT jobs, median_seconds, max_seconds FROM ql3.ql3_recovery_times($1::text)",
-             {kind})) {
+    for (const oncall::Row& row : times.at(kind)) {
       const JobGaugeLabels labels = {{"cell", cell}, {"kind", kind}};
       add_gauge_sample(gauges[gauge_recovered], labels, std::stod(row[0]));
       add_gauge_sample(gauges[gauge_median], labels, std::stod(row[1]));
@@ -117,23 +151,27 @@ std::vector<prometheus::MetricFamily> read_job_gauges(Connection& connection,
 }  // namespace
 
 JobMetrics::JobMetrics(const std::vector<std::string>& dsns,
-                       const std::vector<std::string>& queue_dsns, std::int64_t max_wait) {
-  for (const std::string& dsn : dsns) {
+                       const std::vector<std::string>& queue_dsns,
+                       const findings::ExaminerOptions& examining) {
+  const auto reading = [](const std::string& dsn) {
     ConnectionOptions options;
     options.dsn = dsn;
     options.application_name = "ql3 metrics";
-    ConnectionOptions queue = options;
-    queue.dsn = queue_dsns.at(databases_.size());
-    databases_.emplace_back(std::to_string(databases_.size() + 1),
-                            input::reading_the_primary(options), input::reading_the_primary(queue),
-                            max_wait);
+    return input::reading_the_primary(options);
+  };
+  for (std::size_t at = 0; at < queue_dsns.size(); ++at) {
+    databases_.emplace_back(std::to_string(at + 1),
+                            dsns.empty() ? std::nullopt : std::optional(reading(dsns.at(at))),
+                            reading(queue_dsns[at]), examining);
   }
 }
 
 JobMetrics::Reading JobMetrics::Database::read() {
   Reading reading;
   try {
-    reading.families = read_job_gauges(connection, examiner.examine(&connection), cell);
+    Connection* const control = connection ? &*connection : nullptr;
+    const findings::Report report = examiner.examine(control);
+    reading.families = read_job_gauges(report, read_recovery_times(control, facts, report), cell);
   } catch (const std::exception& error) {
     reading.failure = error.what();
   }

@@ -21,7 +21,7 @@ namespace ql3::cli {
 class JobMetrics final : public prometheus::Collectable {
  public:
   JobMetrics(const std::vector<std::string>& dsns, const std::vector<std::string>& queue_dsns,
-             std::int64_t max_wait);
+             const findings::ExaminerOptions& examining);
 
   std::vector<prometheus::MetricFamily> Collect() const override;
 
@@ -38,18 +38,18 @@ class JobMetrics final : public prometheus::Collectable {
   };
 
   struct Database {
-    Database(std::string number, ConnectionOptions control, ConnectionOptions queue,
-             std::int64_t max_wait)
+    Database(std::string number, std::optional<ConnectionOptions> control, ConnectionOptions queue,
+             const findings::ExaminerOptions& examining)
         : cell(std::move(number)),
           connection(std::move(control)),
           facts(std::move(queue)),
-          examiner(facts, {.max_wait = max_wait}) {}
+          examiner(facts, examining) {}
 
     Reading read();
     void take_reading(Timer::time_point deadline);
 
     const std::string cell;
-    Connection connection;
+    std::optional<Connection> connection;  // to the control database
     oncall::QueueFacts facts;
     findings::Examiner examiner;
     Reading latest;

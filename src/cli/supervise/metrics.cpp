@@ -59,14 +59,21 @@ struct Metrics::Registered {
   prometheus::Exposer server;
 };
 
-Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns,
-                 const std::vector<std::string>& queue_dsns, std::int64_t max_wait)
-    : jobs_(std::make_shared<JobMetrics>(dsns, queue_dsns, max_wait)) {
+std::unique_ptr<Metrics::Registered> Metrics::listen_on(const std::string& address) {
   try {
-    registered_ = std::make_unique<Registered>(address);
+    return std::make_unique<Registered>(address);
   } catch (const std::exception&) {
     throw std::invalid_argument(fmt::format("cannot listen on \"{}\" for metrics", address));
   }
+}
+
+void Metrics::try_address(const std::string& address) { listen_on(address); }
+
+Metrics::Metrics(const std::string& address, const std::vector<std::string>& dsns,
+                 const std::vector<std::string>& queue_dsns,
+                 const findings::ExaminerOptions& examining)
+    : jobs_(std::make_shared<JobMetrics>(dsns, queue_dsns, examining)),
+      registered_(listen_on(address)) {
   registered_->server.RegisterCollectable(jobs_);
   for (const int port : registered_->server.GetListeningPorts()) {
     log::info("metrics on port {}", port);

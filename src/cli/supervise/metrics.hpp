@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/findings/examiner.hpp"
 #include "cli/supervise/job_events.hpp"
 #include "client/supervisor.hpp"
 
@@ -19,10 +20,13 @@ class Metrics {
  public:
   // std::invalid_argument when it cannot listen there.
   Metrics(const std::string& address, const std::vector<std::string>& dsns,
-          const std::vector<std::string>& queue_dsns, std::int64_t max_wait);
+          const std::vector<std::string>& queue_dsns, const findings::ExaminerOptions& examining);
   ~Metrics();
   Metrics(const Metrics&) = delete;
   Metrics& operator=(const Metrics&) = delete;
+
+  // Throws what the constructor would for this address, and serves nothing.
+  static void try_address(const std::string& address);
 
   // Counts what a pass did. `cell` is the number of its database.
   void count(int cell, const PassReport& report, const Presumptions& presumed);
@@ -32,6 +36,8 @@ class Metrics {
 
  private:
   struct Registered;
+  static std::unique_ptr<Registered> listen_on(const std::string& address);
+
   std::shared_ptr<JobMetrics> jobs_;
   std::unique_ptr<Registered> registered_;
 };

@@ -40,6 +40,7 @@ struct SuperviseOptions {
   std::string on_recovery;               // a secret, if it is a URL; only ql3 watch sets it
   std::optional<std::int64_t> max_wait;  // in seconds
   bool json = false;
+  bool reports_only = false;  // `dsns` may then be empty
 };
 
 }  // namespace ql3::cli
