@@ -42,7 +42,7 @@ $$;
 DROP FUNCTION IF EXISTS ql3_home.presumption_holds(text, text, timestamptz);
 CREATE OR REPLACE FUNCTION ql3_home.presumption_holds(
   judged_id text, judged_run text, judged_lost_at timestamptz, named text)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   attempt record;
   presumed text[];
@@ -92,10 +92,17 @@ END $$;
 
 -- The transition calls this once it has changed the job.
 CREATE OR REPLACE FUNCTION ql3_home.presumption_used() RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql AS $$
+DECLARE
+  worker text;
 BEGIN
-  UPDATE ql3_home.incarnations SET forfeited = true, presumption_used = true
-   WHERE id = ANY (current_setting('ql3_cache.presumed')::text[]) AND NOT presumption_used;
+  -- Only a worker's first job needs the UPDATE, which costs far more than this even without a row.
+  FOREACH worker IN ARRAY current_setting('ql3_cache.presumed')::text[] LOOP
+    PERFORM FROM ql3_home.incarnations WHERE id = worker AND NOT presumption_used;
+    IF FOUND THEN
+      UPDATE ql3_home.incarnations SET forfeited = true, presumption_used = true WHERE id = worker;
+    END IF;
+  END LOOP;
 END $$;
 
 -- The source's column incarnation_silence, for a job whose state is 'lapsed' or 'presumed'.

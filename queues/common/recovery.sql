@@ -130,15 +130,16 @@ END $$;
 
 -- Whether a check is due, and no wrapper has the turn. The server's time may step back, so a time
 -- that lies too far ahead counts as past.
+CREATE VIEW ql3_inline.due_check AS
+SELECT FROM ql3_home.recovery
+ WHERE (turn_ends_at BETWEEN now() AND now() + interval '1 min') IS NOT TRUE
+   AND (due_at NOT BETWEEN now() AND now() + interval '2 min'
+        OR EXISTS (SELECT FROM ql3_home.incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at]));
+
 CREATE OR REPLACE FUNCTION ql3_home.is_check_due() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 BEGIN
-  RETURN EXISTS (
-    SELECT FROM ql3_home.recovery
-     WHERE (turn_ends_at BETWEEN now() AND now() + interval '1 min') IS NOT TRUE
-       AND (due_at NOT BETWEEN now() AND now() + interval '2 min'
-            OR EXISTS (SELECT FROM ql3_home.incarnations
-                        WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at])));
+  RETURN EXISTS (SELECT FROM ql3_inline.due_check AS due);
 END $$;
 
 -- Part of each renewal, which it must not fail. It registers that the wrapper can recover jobs, and

@@ -4,21 +4,22 @@
 -- this stands for: incarnation_attend, whose arguments these are, incarnation_due and incarnation_stop.
 CREATE OR REPLACE FUNCTION ql3_home.incarnation_quiet(tag text, patience interval, direct boolean, saw_tag boolean)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' SET plan_cache_mode = force_generic_plan
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 DECLARE
   moment constant timestamptz := clock_timestamp();
   own_id constant text := tag || '/' || session_user::text;
   own_session constant integer := CASE WHEN patience IS NOT NULL THEN pg_backend_pid() END;
-  -- A missing standby must not hold it up.
-  unused constant text := set_config('synchronous_commit', 'local', true);
+  -- It revokes no presumption, and after a crash or a failover every silence is timed again.
+  unused constant text := set_config('synchronous_commit', 'off', true);
   me record;
 BEGIN
   -- A gap, a new server and a witness's note all need incarnation_attend to see the last renewal.
   UPDATE ql3_home.incarnations SET renewed_at = moment
    WHERE id = own_id AND role = session_user AND coalesce(ended_at, presumed_on, heard_at, presumed_at) IS NULL
      AND renewed_at BETWEEN clock_timestamp() - lease / 3 AND moment AND server_started = pg_postmaster_start_time()
-  RETURNING * INTO me;
+  RETURNING role, pooled, lease, freezes, forfeited, stoppable, presume_after, tag_seen, backend, last_session, recovers
+       INTO me;
   IF NOT FOUND OR me.freezes OR me.forfeited OR NOT me.stoppable
      OR (me.presume_after, me.tag_seen) IS DISTINCT FROM (patience, saw_tag)
      OR me.backend IS DISTINCT FROM (CASE WHEN direct THEN own_session END)
@@ -27,20 +28,29 @@ BEGIN
     RETURN false;
   END IF;
 
-  RETURN (patience IS NULL OR EXISTS (SELECT FROM ql3_home.witness_turns
-                                       WHERE role = me.role AND pooled = me.pooled
-                                         AND abs(date_part('epoch', moment - taken_at)) <= 1))
-     AND NOT EXISTS (SELECT FROM ql3_home.stops
-                      WHERE incarnation = own_id AND outcome IS NULL
-                        AND (accepted_at IS NULL AND expires_at <= moment) IS NOT TRUE)
-     AND (ql3_home.stall_limit() IS NULL OR NOT EXISTS (SELECT FROM ql3_home.stalls WHERE own_id = ANY (suspects)))
-     AND NOT EXISTS (SELECT FROM ql3_home.incarnations
-                      WHERE role = me.role AND ended_at IS NOT NULL AND released_at IS NULL)
-     AND NOT EXISTS (SELECT FROM ql3_home.incarnations
-                      WHERE role = me.role AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5)
-     AND NOT (me.recovers AND ql3_home.is_check_due());
-EXCEPTION WHEN OTHERS THEN
-  RETURN false;  -- A table of the duties is locked or damaged, which must not fail a renewal.
+  BEGIN
+    -- A witness makes the other calls, and so expires the leases and releases the exits of its role.
+    IF patience IS NOT NULL THEN
+      -- Under an old snapshot, the row has thousands of versions. A backward scan meets the newest first.
+      PERFORM FROM ql3_home.witness_turns
+        WHERE role = me.role AND pooled BETWEEN me.pooled AND me.pooled
+          AND taken_at BETWEEN moment - interval '1 s' AND moment + interval '1 s'
+        ORDER BY pooled DESC LIMIT 1;
+    ELSE
+      PERFORM WHERE NOT EXISTS (SELECT FROM ql3_home.incarnations
+                                 WHERE role = me.role AND ended_at IS NOT NULL AND released_at IS NULL)
+                AND NOT EXISTS (SELECT FROM ql3_home.incarnations
+                                 WHERE role = me.role AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5);
+    END IF;
+    RETURN FOUND
+       AND NOT EXISTS (SELECT FROM ql3_home.stops
+                        WHERE incarnation = own_id AND outcome IS NULL
+                          AND (accepted_at IS NULL AND expires_at <= moment) IS NOT TRUE)
+       AND (ql3_home.stall_limit() IS NULL OR NOT EXISTS (SELECT FROM ql3_home.stalls WHERE own_id = ANY (suspects)))
+       AND NOT (me.recovers AND EXISTS (SELECT FROM ql3_inline.due_check AS due));
+  EXCEPTION WHEN OTHERS THEN
+    RETURN false;  -- A table of the duties is locked or damaged, which must not fail a renewal.
+  END;
 END $$;
 
 -- The expression catalog_mark of src/cli/run/registry.cpp, which takes longer to plan than to run.

@@ -36,7 +36,7 @@ CREATE OR REPLACE FUNCTION ql3_home.incarnation_attend(
   tag text, will_freeze boolean, patience interval, direct boolean, saw_tag boolean,
   reconnected boolean, OUT result text, OUT is_witness boolean)
 LANGUAGE plpgsql SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 DECLARE
   own_backend constant integer := CASE WHEN direct AND patience IS NOT NULL THEN pg_backend_pid() END;

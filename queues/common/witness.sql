@@ -92,6 +92,17 @@ DECLARE
   late record;
   decision record;
 BEGIN
+  -- The turn passes from session to session, and most need not even plan what follows.
+  PERFORM FROM ql3_home.incarnations
+    WHERE role = session_user AND ended_at IS NULL AND presume_after IS NOT NULL
+      AND (renewed_at < moment - interval '3 s' OR backend NOT IN (SELECT unnest(backends)))
+      AND (NOT ql3_home.is_presumed(presumed_at, presumed_on, forfeited) OR open_sessions IS NOT NULL
+           OR left(id, 20) = ANY (tags))
+    LIMIT 1;
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+
   -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
   -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
   SELECT i.*, seems_full AS sees_full_server, can_test AS makes_tests,

@@ -31,7 +31,12 @@ DELETE FROM ql3_home.fences
 -- sees the fence. A silent wrapper's row is pruned, but it registers again when it returns.
 DROP FUNCTION IF EXISTS ql3_home.fence_attempt(text, text, timestamptz, text, jsonb);
 CREATE OR REPLACE FUNCTION ql3_home.fence_attempt(workers text[], wanted_key text, evidence jsonb)
-RETURNS void LANGUAGE plpgsql STRICT SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+RETURNS void LANGUAGE plpgsql STRICT SET jit = off AS $$
+DECLARE
+  its_cause constant text := CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
+                                  WHEN evidence ? 'operator' THEN 'operator'
+                                  ELSE 'probe' END;
+  worker text;
 BEGIN
   IF NOT EXISTS (SELECT FROM ql3_home.fences WHERE incarnation = workers[1]) THEN
     DELETE FROM ql3_home.fences
@@ -44,14 +49,15 @@ BEGIN
                 FOR UPDATE SKIP LOCKED));
   END IF;
 
-  INSERT INTO ql3_home.fences (incarnation, job_key, cause, fenced_at, ends_worker)
-  SELECT unnest(workers), wanted_key,
-         CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
-              WHEN evidence ? 'operator' THEN 'operator'
-              ELSE 'probe' END,
-         now(), true
-      ON CONFLICT (incarnation, job_key) DO UPDATE
-     SET cause = excluded.cause, fenced_at = excluded.fenced_at, ends_worker = true;
+  -- DO NOTHING starts faster than DO UPDATE. The insert advances the epoch in either case.
+  FOREACH worker IN ARRAY workers LOOP
+    INSERT INTO ql3_home.fences (incarnation, job_key, cause, fenced_at, ends_worker)
+    VALUES (worker, wanted_key, its_cause, now(), true) ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+      UPDATE ql3_home.fences SET cause = its_cause, fenced_at = now(), ends_worker = true
+       WHERE incarnation = worker AND job_key = wanted_key;
+    END IF;
+  END LOOP;
 END $$;
 
 -- For the transition. A worker whose end was recorded needs no fence.
@@ -61,13 +67,17 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
-  unused constant text := set_config('ql3_transition.is_running', 'on', true);
+  unused text := set_config('ql3_transition.is_running', 'on', true);
   presumed text[];  -- the holders that presumption_holds has locked
+  takers text[];
 BEGIN
   IF ql3_home.has_fence() AND is_presumed THEN
     presumed := current_setting('ql3_cache.presumed');
-    PERFORM ql3_home.fence_attempt(array_agg(taker), job_key, evidence)
-       FROM unnest(ql3_home.attempt_takers(judged_id, presumed[1])) AS taker WHERE taker = ANY (presumed);
+    takers := ql3_home.attempt_takers(judged_id, presumed[1]);
+    IF takers IS DISTINCT FROM presumed THEN
+      takers := (SELECT array_agg(taker) FROM unnest(takers) AS taker WHERE taker = ANY (presumed));
+    END IF;
+    unused := ql3_home.fence_attempt(takers, job_key, evidence);
   ELSIF ql3_home.has_fence() AND NOT coalesce(evidence ? 'ended', false) THEN
     PERFORM ql3_home.fence_attempt(
       ql3_home.dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,

@@ -96,13 +96,17 @@ SELECT a.id::text
 $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.attempt_holders(job_id text, holder text) RETURNS text[]
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN (SELECT holders FROM ql3_home.records WHERE id = job_id::ql3_queue.id_type);
 END $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.attempt_takers(job_id text, holder text) RETURNS text[]
-LANGUAGE sql STABLE AS $$ SELECT ql3_home.job_takers(job_id) $$;
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  PERFORM FROM ql3_home.records WHERE id = job_id::ql3_queue.id_type AND taker = holder AND holders = ARRAY[holder];
+  RETURN CASE WHEN FOUND THEN ARRAY[holder] ELSE ql3_home.job_takers(job_id) END;
+END $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.stop_is_futile(job_id text, worker text) RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$

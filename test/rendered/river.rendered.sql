@@ -1123,7 +1123,7 @@ $$;
 DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_presumption_holds(text, text, timestamptz);
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_presumption_holds(
   judged_id text, judged_run text, judged_lost_at timestamptz, named text)
-RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   attempt record;
   presumed text[];
@@ -1173,10 +1173,17 @@ END $$;
 
 -- The transition calls this once it has changed the job.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_presumption_used() RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql AS $$
+DECLARE
+  worker text;
 BEGIN
-  UPDATE ql3_queue_river.ql3_river_incarnations SET forfeited = true, presumption_used = true
-   WHERE id = ANY (current_setting('ql3_preset.worker_0_presumed')::text[]) AND NOT presumption_used;
+  -- Only a worker's first job needs the UPDATE, which costs far more than this even without a row.
+  FOREACH worker IN ARRAY current_setting('ql3_preset.worker_0_presumed')::text[] LOOP
+    PERFORM FROM ql3_queue_river.ql3_river_incarnations WHERE id = worker AND NOT presumption_used;
+    IF FOUND THEN
+      UPDATE ql3_queue_river.ql3_river_incarnations SET forfeited = true, presumption_used = true WHERE id = worker;
+    END IF;
+  END LOOP;
 END $$;
 
 -- The source's column incarnation_silence, for a job whose state is 'lapsed' or 'presumed'.
@@ -1280,7 +1287,7 @@ CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_attend(
   tag text, will_freeze boolean, patience interval, direct boolean, saw_tag boolean,
   reconnected boolean, OUT result text, OUT is_witness boolean)
 LANGUAGE plpgsql SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms'
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 DECLARE
   own_backend constant integer := CASE WHEN direct AND patience IS NOT NULL THEN pg_backend_pid() END;
@@ -1575,6 +1582,17 @@ DECLARE
   late record;
   decision record;
 BEGIN
+  -- The turn passes from session to session, and most need not even plan what follows.
+  PERFORM FROM ql3_queue_river.ql3_river_incarnations
+    WHERE role = session_user AND ended_at IS NULL AND presume_after IS NOT NULL
+      AND (renewed_at < moment - interval '3 s' OR backend NOT IN (SELECT unnest(backends)))
+      AND (NOT ql3_queue_river.ql3_river_is_presumed(presumed_at, presumed_on, forfeited) OR open_sessions IS NOT NULL
+           OR left(id, 20) = ANY (tags))
+    LIMIT 1;
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+
   -- A witness that was itself held up, or whose server's time was stepped, knows nothing.
   -- One free slot proves nothing, because the late wrapper may be waiting to retry, for up to 4 s.
   SELECT i.*, seems_full AS sees_full_server, can_test AS makes_tests,
@@ -2666,7 +2684,12 @@ DELETE FROM ql3_queue_river.ql3_river_fences
 -- sees the fence. A silent wrapper's row is pruned, but it registers again when it returns.
 DROP FUNCTION IF EXISTS ql3_queue_river.ql3_river_fence_attempt(text, text, timestamptz, text, jsonb);
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_fence_attempt(workers text[], wanted_key text, evidence jsonb)
-RETURNS void LANGUAGE plpgsql STRICT SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+RETURNS void LANGUAGE plpgsql STRICT SET jit = off AS $$
+DECLARE
+  its_cause constant text := CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
+                                  WHEN evidence ? 'operator' THEN 'operator'
+                                  ELSE 'probe' END;
+  worker text;
 BEGIN
   IF NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_fences WHERE incarnation = workers[1]) THEN
     DELETE FROM ql3_queue_river.ql3_river_fences
@@ -2679,14 +2702,15 @@ BEGIN
                 FOR UPDATE SKIP LOCKED));
   END IF;
 
-  INSERT INTO ql3_queue_river.ql3_river_fences (incarnation, job_key, cause, fenced_at, ends_worker)
-  SELECT unnest(workers), wanted_key,
-         CASE WHEN evidence ->> 'ended' = 'presumed' THEN 'presumption'
-              WHEN evidence ? 'operator' THEN 'operator'
-              ELSE 'probe' END,
-         now(), true
-      ON CONFLICT (incarnation, job_key) DO UPDATE
-     SET cause = excluded.cause, fenced_at = excluded.fenced_at, ends_worker = true;
+  -- DO NOTHING starts faster than DO UPDATE. The insert advances the epoch in either case.
+  FOREACH worker IN ARRAY workers LOOP
+    INSERT INTO ql3_queue_river.ql3_river_fences (incarnation, job_key, cause, fenced_at, ends_worker)
+    VALUES (worker, wanted_key, its_cause, now(), true) ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+      UPDATE ql3_queue_river.ql3_river_fences SET cause = its_cause, fenced_at = now(), ends_worker = true
+       WHERE incarnation = worker AND job_key = wanted_key;
+    END IF;
+  END LOOP;
 END $$;
 
 -- For the transition. A worker whose end was recorded needs no fence.
@@ -2696,13 +2720,17 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
   -- A supervisor that was started under a wrapper has that worker's tag, and must not fence itself.
-  unused constant text := set_config('ql3_transition.is_running', 'on', true);
+  unused text := set_config('ql3_transition.is_running', 'on', true);
   presumed text[];  -- the holders that presumption_holds has locked
+  takers text[];
 BEGIN
   IF ql3_queue_river.ql3_river_has_fence() AND is_presumed THEN
     presumed := current_setting('ql3_preset.worker_0_presumed');
-    PERFORM ql3_queue_river.ql3_river_fence_attempt(array_agg(taker), job_key, evidence)
-       FROM unnest(ql3_queue_river.ql3_river_attempt_takers(judged_id, presumed[1])) AS taker WHERE taker = ANY (presumed);
+    takers := ql3_queue_river.ql3_river_attempt_takers(judged_id, presumed[1]);
+    IF takers IS DISTINCT FROM presumed THEN
+      takers := (SELECT array_agg(taker) FROM unnest(takers) AS taker WHERE taker = ANY (presumed));
+    END IF;
+    unused := ql3_queue_river.ql3_river_fence_attempt(takers, job_key, evidence);
   ELSIF ql3_queue_river.ql3_river_has_fence() AND NOT coalesce(evidence ? 'ended', false) THEN
     PERFORM ql3_queue_river.ql3_river_fence_attempt(
       ql3_queue_river.ql3_river_dismiss_takers(judged_id, judged_run, judged_lost_at, evidence), job_key,
@@ -3797,17 +3825,13 @@ BEGIN
                CASE WHEN max_runtime IS NOT NULL THEN least(greatest(max_runtime / 10, '2 s'), '1 min') END);
 END $$;
 
--- Whether a check is due, and no wrapper has the turn. The server's time may step back, so a time
--- that lies too far ahead counts as past.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_is_check_due() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 BEGIN
-  RETURN EXISTS (
-    SELECT FROM ql3_queue_river.ql3_river_recovery
-     WHERE (turn_ends_at BETWEEN now() AND now() + interval '1 min') IS NOT TRUE
-       AND (due_at NOT BETWEEN now() AND now() + interval '2 min'
-            OR EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
-                        WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at])));
+  RETURN EXISTS (SELECT FROM (SELECT FROM ql3_queue_river.ql3_river_recovery
+ WHERE (turn_ends_at BETWEEN now() AND now() + interval '1 min') IS NOT TRUE
+   AND (due_at NOT BETWEEN now() AND now() + interval '2 min'
+        OR EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at]))) AS due);
 END $$;
 
 -- Part of each renewal, which it must not fail. It registers that the wrapper can recover jobs, and
@@ -4283,21 +4307,22 @@ END $$;
 -- this stands for: incarnation_attend, whose arguments these are, incarnation_due and incarnation_stop.
 CREATE OR REPLACE FUNCTION ql3_queue_river.ql3_river_incarnation_quiet(tag text, patience interval, direct boolean, saw_tag boolean)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' SET plan_cache_mode = force_generic_plan
+SET search_path = pg_catalog, pg_temp SET lock_timeout = '500ms' SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 DECLARE
   moment constant timestamptz := clock_timestamp();
   own_id constant text := tag || '/' || session_user::text;
   own_session constant integer := CASE WHEN patience IS NOT NULL THEN pg_backend_pid() END;
-  -- A missing standby must not hold it up.
-  unused constant text := set_config('synchronous_commit', 'local', true);
+  -- It revokes no presumption, and after a crash or a failover every silence is timed again.
+  unused constant text := set_config('synchronous_commit', 'off', true);
   me record;
 BEGIN
   -- A gap, a new server and a witness's note all need incarnation_attend to see the last renewal.
   UPDATE ql3_queue_river.ql3_river_incarnations SET renewed_at = moment
    WHERE id = own_id AND role = session_user AND coalesce(ended_at, presumed_on, heard_at, presumed_at) IS NULL
      AND renewed_at BETWEEN clock_timestamp() - lease / 3 AND moment AND server_started = pg_postmaster_start_time()
-  RETURNING * INTO me;
+  RETURNING role, pooled, lease, freezes, forfeited, stoppable, presume_after, tag_seen, backend, last_session, recovers
+       INTO me;
   IF NOT FOUND OR me.freezes OR me.forfeited OR NOT me.stoppable
      OR (me.presume_after, me.tag_seen) IS DISTINCT FROM (patience, saw_tag)
      OR me.backend IS DISTINCT FROM (CASE WHEN direct THEN own_session END)
@@ -4306,20 +4331,32 @@ BEGIN
     RETURN false;
   END IF;
 
-  RETURN (patience IS NULL OR EXISTS (SELECT FROM ql3_queue_river.ql3_river_witness_turns
-                                       WHERE role = me.role AND pooled = me.pooled
-                                         AND abs(date_part('epoch', moment - taken_at)) <= 1))
-     AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops
-                      WHERE incarnation = own_id AND outcome IS NULL
-                        AND (accepted_at IS NULL AND expires_at <= moment) IS NOT TRUE)
-     AND (ql3_queue_river.ql3_river_stall_limit() IS NULL OR NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stalls WHERE own_id = ANY (suspects)))
-     AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
-                      WHERE role = me.role AND ended_at IS NOT NULL AND released_at IS NULL)
-     AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
-                      WHERE role = me.role AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5)
-     AND NOT (me.recovers AND ql3_queue_river.ql3_river_is_check_due());
-EXCEPTION WHEN OTHERS THEN
-  RETURN false;  -- A table of the duties is locked or damaged, which must not fail a renewal.
+  BEGIN
+    -- A witness makes the other calls, and so expires the leases and releases the exits of its role.
+    IF patience IS NOT NULL THEN
+      -- Under an old snapshot, the row has thousands of versions. A backward scan meets the newest first.
+      PERFORM FROM ql3_queue_river.ql3_river_witness_turns
+        WHERE role = me.role AND pooled BETWEEN me.pooled AND me.pooled
+          AND taken_at BETWEEN moment - interval '1 s' AND moment + interval '1 s'
+        ORDER BY pooled DESC LIMIT 1;
+    ELSE
+      PERFORM WHERE NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
+                                 WHERE role = me.role AND ended_at IS NOT NULL AND released_at IS NULL)
+                AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations
+                                 WHERE role = me.role AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5);
+    END IF;
+    RETURN FOUND
+       AND NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stops
+                        WHERE incarnation = own_id AND outcome IS NULL
+                          AND (accepted_at IS NULL AND expires_at <= moment) IS NOT TRUE)
+       AND (ql3_queue_river.ql3_river_stall_limit() IS NULL OR NOT EXISTS (SELECT FROM ql3_queue_river.ql3_river_stalls WHERE own_id = ANY (suspects)))
+       AND NOT (me.recovers AND EXISTS (SELECT FROM (SELECT FROM ql3_queue_river.ql3_river_recovery
+ WHERE (turn_ends_at BETWEEN now() AND now() + interval '1 min') IS NOT TRUE
+   AND (due_at NOT BETWEEN now() AND now() + interval '2 min'
+        OR EXISTS (SELECT FROM ql3_queue_river.ql3_river_incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at]))) AS due));
+  EXCEPTION WHEN OTHERS THEN
+    RETURN false;  -- A table of the duties is locked or damaged, which must not fail a renewal.
+  END;
 END $$;
 
 -- The expression catalog_mark of src/cli/run/registry.cpp, which takes longer to plan than to run.

@@ -46,7 +46,7 @@ class Host:
         self.is_paused = self.is_killed = self.reconnected = False
         self.due, self.failures, self.retest_at = world.now + world.chance.random(), 0, 0
         self.has_quiet = not is_old and len(world.hosts) % 3 != 2
-        self.is_quiet = self.is_witness = False
+        self.is_quiet = self.is_witness = self.keeps_turn = False
         self.stops = []  # each as (time, job or queue, seconds of grace)
         world.hosts.append(self)
 
@@ -136,8 +136,9 @@ class Host:
             self.call("due", True)
             self.call("stop", False)
         terms = self.patience and f"{self.patience} s", self.route == "direct", True
-        self.is_quiet = self.has_quiet and not (self.freezes or self.reconnected or self.is_witness) and self.call("quiet", *terms)[0][0]
-        [(result, self.is_witness)] = [("renewed", False)] if self.is_quiet else self.call("attend", self.freezes, *terms, self.reconnected)
+        self.is_quiet = self.has_quiet and not (self.freezes or self.reconnected or self.keeps_turn) and self.call("quiet", *terms)[0][0]
+        [(result, is_witness)] = [("renewed", False)] if self.is_quiet else self.call("attend", self.freezes, *terms, self.reconnected)
+        self.is_witness, self.keeps_turn = is_witness, is_witness and self.is_witness
         self.reported_at, self.reconnected, self.failures, self.due = world.now, False, 0, world.now + LEASE / 6
         if result in ("forfeited", "ended"):
             self.is_killed = True

@@ -17,6 +17,7 @@ struct Registration {
   Clock::Time prune_at = {};
   bool release_due = false;
   bool is_witness = false;
+  bool keeps_turn = false;  // it was the witness twice in a row
   bool is_check_due = false;
   bool is_quiet = false;
   bool is_troubled = false;                        // a statement on it has just failed

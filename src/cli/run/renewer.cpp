@@ -202,7 +202,10 @@ void Renewer::list_tables() {
     }
   }
   // A grant or a new membership can end a warning without a change to any table.
-  list_at_ = launch_.now() + (warnings_.has_any() ? Clock::Length() : std::chrono::minutes(1));
+  // Otherwise each renewal shows such a change, and a listing costs as much as ten quiet ones.
+  const std::chrono::minutes pause(
+      std::ranges::all_of(existing, &IncarnationTable::has_revision_8) ? 10 : 1);
+  list_at_ = launch_.now() + (warnings_.has_any() ? Clock::Length() : pause);
 }
 
 void Renewer::forget_dropped(const std::vector<IncarnationTable>& existing) {
@@ -269,12 +272,12 @@ RenewalTerms Renewer::renewal_terms(TableGroup group) const {
           .reconnected = reconnected};
 }
 
-// A wrapper that had the last turn as a witness is likely to get the next one too.
+// In a very small fleet, every renewal brings a turn as the witness.
 bool Renewer::may_be_quiet(TableGroup group, const RenewalTerms& terms) const {
   return !terms.will_freeze && !terms.reconnected &&
          std::ranges::all_of(group, [this](const IncarnationTable& table) {
            const Registration& known = tables_.at(table.name);
-           return table.has_revision_8 && !known.is_witness && !known.is_troubled;
+           return table.has_revision_8 && !known.keeps_turn && !known.is_troubled;
          });
 }
 
@@ -306,6 +309,7 @@ void Renewer::apply(Registration& registration, const Renewal& renewal, Clock::T
     registration.lease_end = sent + launch_.lease;
     registration.can_expire = will_freeze_;
     registration.release_due = renewal.result == Renewed::release_due;
+    registration.keeps_turn = registration.is_witness && renewal.is_witness;
     registration.is_witness = renewal.is_witness;
     registration.is_check_due = renewal.is_check_due;
     registration.is_quiet = renewal.is_quiet;
