@@ -241,6 +241,36 @@ SELECT a.job_id::text
  WHERE (SELECT state = 'active' AND started_on = a.started_on FROM ql3_queue.jobs WHERE name = a.queue AND id = a.job_id)
 $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.job_row(ql3_key text) RETURNS record
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  job record;
+BEGIN
+  SELECT * INTO job FROM ql3_queue.jobs WHERE name = substr(ql3_key, 38) COLLATE "default" AND id = left(ql3_key, 36)::uuid;
+  RETURN job;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
+RETURNS TABLE (job_key text, attempts_left integer, pid integer)
+LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+BEGIN
+  RETURN QUERY SELECT ql3_id || '/' || name, (retry_limit - retry_count)::integer, NULL::integer
+                 FROM ql3_queue.jobs AS j
+                WHERE id = ql3_id::uuid AND j.state = 'active' AND num_nonnulls(j.started_on) > 0
+                ORDER BY name LIMIT 1;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+BEGIN
+  PERFORM FROM ql3_queue.jobs AS j
+    WHERE name = substr(ql3_key, 38) COLLATE "default" AND id = left(ql3_key, 36)::uuid AND j.state = 'retry';
+  RETURN FOUND;
+END $$;
+
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)

@@ -223,6 +223,19 @@ SELECT x.job_id, x.claim_id, 'claimed', x.listed_at, x.listed_at, NULL, NULL, x.
   FROM ql3_home.failed_claims() AS x
 $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.job_row(ql3_key text) RETURNS record
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+#variable_conflict use_column
+DECLARE
+  job record;
+BEGIN
+  SELECT * INTO job FROM ql3_queue.solid_queue_jobs WHERE id = ql3_key::bigint;
+  RETURN job;
+END $$;
+
+-- There is no turn_facts, so no job waits for another. Solid Queue's supervisor fails the claims of a
+-- dead process, and would fail the waiting jobs with them.
+
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)

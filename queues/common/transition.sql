@@ -1,4 +1,5 @@
--- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over.
+-- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over,
+-- or if the job must wait for its turn.
 -- The adapter supplies lock_attempt and change_job.
 CREATE OR REPLACE FUNCTION ql3_home.requeue(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
@@ -39,6 +40,14 @@ BEGIN
   IF stop IS NULL AND evidence -> 'shutdown' = 'true' THEN
     stop := CASE WHEN ql3_home.excuses_shutdown(attempt.job_key, attempt.is_new_job) THEN 'shutdown' END;
   END IF;
+  -- A stop, a deploy and an operator's requeue never wait.
+  IF stop IS NULL AND (evidence ?| '{shutdown, operator}' OR attempt.is_last OR attempt.is_new_job) IS NOT TRUE THEN
+    IF NOT ql3_home.take_turn(judged_id, judged_run, judged_lost_at, attempt.job_key) THEN
+      unused := set_config('ql3_transition.outcome', 'waiting', true);  -- so the extension counts no failure
+      RAISE INFO 'job %: waiting', judged_id USING ERRCODE = 'QL001';
+      RETURN false;
+    END IF;
+  END IF;
   IF stop = 'shutdown' THEN
     death := ql3_home.count_shutdown(attempt.job_key, attempt.is_last,
                                      attempt.may_be_spared AND attempt.may_spare_deploy, attempt.is_new_job);
@@ -52,6 +61,9 @@ BEGIN
     event_key := ql3_home.event_key(judged_id, attempt.job_key);
   END IF;
   fate := ql3_home.change_job(judged_id, judged_run, evidence, death, attempt.is_last, stop);
+  IF ql3_home.settings() ? 'then' AND (fate IN ('requeued', 'delayed') OR ql3_home.settings() ->> 'on_death' = 'fail') THEN
+    PERFORM ql3_home.run_then(attempt.job_key);
+  END IF;
   IF has_outbox THEN
     unused := ql3_home.note_event(judged_id, event_key, fate, evidence);
   END IF;

@@ -70,7 +70,7 @@ Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   }
   if (job->state != "alive" && !job->advice.empty() && !job->reason.ends_with(job->advice))
     briefing.evidence.emplace_back("note", job->advice);
-  if (loop && job->state != "parked") {
+  if (loop && job->state != "parked" && job->worker.facts.silence.waits_for.empty()) {
     briefing.summary += " " + summary_of(*loop, job);
     briefing.suggestions.push_back(
         {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});

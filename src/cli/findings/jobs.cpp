@@ -68,6 +68,34 @@ bool awaits_watcher(const JobGroup& group, const JobExamination& given) {
          (state.ends_with("exited") || state == "expired" || state == "presumed");
 }
 
+// The wrappers take up to 10 s to notice the end of a turn. Their errors have their own finding.
+bool awaits_turn(const JobGroup& group, const JobExamination& given) {
+  const Silence& silence = group.worker.facts.silence;
+  if (group.state == "parked") return false;
+  if (!silence.waits_for.empty()) return true;
+  return silence.takes_turns && given.workers != nullptr &&
+         given.workers->supervision.by_wrappers() && has_recoverer(given.workers->fleet);
+}
+
+Finding turn_finding(const JobGroup& group, const std::string& kind) {
+  const std::string& ahead = group.worker.facts.silence.waits_for;
+  const bool is_one = group.jobs == 1;
+  Finding finding = warning(
+      "awaits_turn",
+      fmt::format("{} {} for {}", is_one ? "job " + group.id : oncall::counted(group.jobs, "job"),
+                  is_one ? "waits" : "wait",
+                  ahead.empty()
+                      ? "the next check"
+                      : fmt::format("job {}, which died with {}", ahead, is_one ? "it" : "them")),
+      "none is needed: before their last attempt, a dead worker's jobs run one at a time");
+  finding.kind = kind;
+  finding.id = group.id;
+  finding.host = group.worker.host;
+  finding.count = group.jobs;
+  finding.next = {{}, "explain", {kind, group.id}};
+  return finding;
+}
+
 // The jobs of one host that have the same reason code, or those without a host that have the same
 // reason.
 struct HostJobs {
@@ -76,6 +104,7 @@ struct HostJobs {
   // Only the survey of a watcher makes a job unknown, which ql3 doctor does not wait for.
   static bool is_suspect(const JobGroup& group, const JobExamination& given) {
     if (group.state != "parked" && group.worker.facts.silence.awaits_result()) return false;
+    if (awaits_turn(group, given)) return false;
     if (group.state != "unchecked") return group.state != "alive";
     if (awaits_watcher(group, given)) return true;
     if (group.worker.tagged) return group.worker.facts.incarnation_state == "lapsed";
@@ -223,6 +252,9 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
   constexpr std::size_t examples_max = 6;
   for (std::size_t at = 0; at < std::min(found.size(), examples_max); ++at) {
     add_example(found[at], source);
+  }
+  for (const JobGroup& group : counts.groups) {
+    if (awaits_turn(group, given)) found.push_back(turn_finding(group, kind));
   }
   if (max_age && !counts.oldest.empty() && counts.oldest.front().age > max_age) {
     const oncall::Job& job = counts.oldest.front();

@@ -131,6 +131,13 @@ std::string summary_of(const Job& job) {
       {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "ql3 skips it until an operator releases or requeues it"}};
+  if (const std::string& ahead = job.worker.facts.silence.waits_for;
+      !ahead.empty() && job.state != "parked") {
+    return fmt::format(
+        "Job {} waits for job {}, which died with it. Each has one attempt left, so they run one "
+        "at a time.",
+        name_of(job), ahead);
+  }
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
   const bool only_wrapper =
       job.state == "alive" && reason_code_of(job.reason) == wrapper_reports_code;
@@ -173,6 +180,7 @@ std::vector<Suggestion> suggestions_for(const Job& job) {
   if (const auto stop = stop_suggestion(job)) all.push_back(*stop);
   const bool has_live_worker = job.has_live_holder || !all.empty();
   if (job.state != "parked" && job.worker.facts.silence.awaits_result()) return all;
+  if (job.state != "parked" && !job.worker.facts.silence.waits_for.empty()) return all;
   if (job.state == "alive" || (has_live_worker && job.state != "parked")) return all;
   if (job.state == "parked") {
     all.push_back({"To have it checked again",

@@ -53,6 +53,11 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
       app, "--max-runtime", into.max_runtime,
       "stop the worker of a job that has run for longer than this, and requeue the job (needs "
       "ql3 run; default off)");
+  app.add_option_function<std::string>(
+         "--then", [&into](const std::string& text) { into.table.then = text; },
+         "runs with each requeue, or with each failure if jobs are never requeued; the row is "
+         "\"job\"")
+      ->type_name("STATEMENT");
   CLI::Option* const no_trigger = app.add_flag_callback(
       "--no-trigger", [&into] { into.form = Form::column; },
       "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");
@@ -82,8 +87,6 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
                  "SET list for a job's last death (default: leave the job to the operator)");
   add_sql_option(app, "--fail-when", "CONDITION", table.fail_when,
                  "true if the job has no attempt left, so that --fail applies");
-  add_sql_option(app, "--then", "STATEMENT", table.then,
-                 "runs after --requeue, or without that after --fail; the row is \"job\"");
   add_sql_option(app, "--type", "EXPRESSION", table.type, "the job's type, for display");
   add_sql_option(app, "--pid", "COLUMN", table.pid,
                  "the PID of the process that runs the job, for a worker that forks");

@@ -55,6 +55,7 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   }
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
+  if (request.table.then && !settings.table) settings.then = *request.table.then;
   if (request.has_fence) settings.has_fence = *request.has_fence;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
   // A subscriber needs the tables and columns of the new revision first, and likewise the outbox.
@@ -200,7 +201,8 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
       request.max_deaths || request.trust_pooler.has_value() || request.install_only ||
       !request.objects.empty() || request.allow_published || request.max_runtime ||
       request.restart_stalled || request.has_fence.has_value() ||
-      request.spare_deploys.has_value() || request.form || request.result_wait) {
+      request.spare_deploys.has_value() || request.form || request.result_wait ||
+      request.table.then) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -276,6 +278,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
       merged_options(settings.table->options, request.table) != settings.table->options) {
     return true;
   }
+  if (!settings.table && request.table.then.value_or(settings.then) != settings.then) return true;
   if (request.has_fence.value_or(settings.has_fence) != settings.has_fence) return true;
   if (request.has_outbox.value_or(settings.has_outbox) != settings.has_outbox) return true;
   if (!request.on_death.empty() && (request.on_death == "fail") != settings.fail_on_death)
@@ -295,7 +298,7 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
                    const Consent& consent, InstallSummary* summary) {
   const Preset preset = request.preset.empty() ? Preset() : load_preset(request.preset);
   const bool is_table = request.preset.empty() || preset.declared;
-  if (!is_table && request.table != TableRequest()) {
+  if (!is_table && request.table.needs_table()) {
     throw std::invalid_argument(
         fmt::format("preset {} takes neither --table nor its options", preset.name));
   }

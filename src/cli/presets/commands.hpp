@@ -31,6 +31,13 @@ struct TableRequest {
   std::optional<std::string> queue;
 
   bool operator==(const TableRequest&) const = default;
+
+  // --then also applies to a library.
+  bool needs_table() const {
+    TableRequest only_then;
+    only_then.then = then;
+    return *this != only_then;
+  }
 };
 
 // A setting that is not given keeps its installed value. An attached table needs only its kind.

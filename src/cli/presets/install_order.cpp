@@ -19,6 +19,9 @@ namespace {
 constexpr const char* options_script =
 #include "cli/presets/sql/options.sql.inc"
     ;
+constexpr const char* library_then_script =
+#include "cli/presets/sql/library_then.sql.inc"
+    ;
 constexpr const char* table_adapter_script =
 #include "cli/presets/sql/table_adapter.sql.inc"
     ;
@@ -35,7 +38,7 @@ constexpr const char* table_column_script =
 constexpr std::string_view before_adapter[] = {
     "common/leases", "common/lease-comment", "common/deaths", "common/children", "common/shutdowns",
     "common/presume", "common/routes", "common/leftovers", "common/witness",
-    "common/damage", "common/owner-path", "common/defaults",
+    "common/damage", "common/owner-path", "common/defaults", "common/library",
     "trigger/defaults", "trigger/library", "column/defaults"};
 
 constexpr std::string_view after_adapter[] = {
@@ -46,6 +49,7 @@ constexpr std::string_view after_adapter[] = {
     "common/table-limits", "trigger/table-source", "column/table-source", "column/library",
     "trigger/record", "trigger/takers", "trigger/pulse", "trigger/fence", "trigger/table-recording",
     "column/record",
+    "common/turns",
     "common/source", "common/queue-takes", "trigger/note-queues", "column/note-queues",
     "common/stalls", "common/stops",
     "trigger/table-requeue", "column/table-requeue", "common/table-transition", "common/transition",
@@ -127,6 +131,7 @@ SqlFiles installed_files(const std::string& adapter, Form form) {
   if (is_table) files.add(form == Form::trigger ? table_trigger_script : table_column_script);
   files.add(skip_checks);
   add_all(after_adapter);
+  if (!is_table) files.add(library_then_script);
   for (const std::string_view name : closing_files) files.add(text_of(name), "close");
   return files;
 }

@@ -29,6 +29,7 @@ void InstallSummary::add_queue(const Queue& queue, const std::string& notes) {
           : "reads the worker of each job from its row, without a trigger");
   entry.details.push_back(fmt::format("{} {} small tables, views and functions in the schema {}",
                                       verb, preset.objects.size(), queue.home()));
+  if (!queue.settings.then.empty()) entry.details.push_back("--then " + queue.settings.then);
   if (queue.settings.has_outbox) {
     entry.details.emplace_back("writes each recovery to an outbox there, for --on-recovery");
   }

@@ -24,6 +24,7 @@ struct Settings {
   Milliseconds max_runtime{0};      // 0: off
   Milliseconds restart_stalled{0};  // 0: off
   bool spare_deploys = false;
+  std::string then;                         // of a library; a table has it among its options
   bool has_outbox = false;                  // for ql3 watch --on-recovery
   std::optional<Milliseconds> result_wait;  // 0: off; see result_wait_of
   std::optional<JobTable> table;            // for the table template

@@ -202,6 +202,7 @@ ScriptValues placeholders_of(const Queue& queue) {
   } else if (preset.declared) {
     values.merge(declared_placeholders(*preset.declared));
   }
+  values.merge(then_placeholders(settings.table ? settings.table->options.then : settings.then));
   values.try_emplace("search_path", "pg_catalog, pg_temp");
   values.try_emplace("waiting_path", "'pg_catalog, pg_temp'");
   values.try_emplace("queue_origin", "NULL::text");

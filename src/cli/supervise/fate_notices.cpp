@@ -14,6 +14,7 @@ JobFate parse_job_fate(std::string_view word) {
   if (word == "delayed") return JobFate::delayed;
   if (word == "failed") return JobFate::failed;
   if (word == "cancelled") return JobFate::cancelled;
+  if (word == "waiting") return JobFate::waiting;
   return JobFate::unreported;
 }
 

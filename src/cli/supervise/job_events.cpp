@@ -65,6 +65,7 @@ std::string describe_recovery(const std::string& job, const std::string& cause, 
     case JobFate::failed: return fmt::format("{} failed and will not run again: {}", job, cause);
     case JobFate::cancelled:
       return fmt::format("{} was cancelled and will not run again: {}", job, cause);
+    case JobFate::waiting:
     case JobFate::unreported: break;
   }
   return fmt::format("recovered {}: {}", job, cause);
@@ -107,6 +108,7 @@ std::string describe_job_event(const TargetReport& report, const JobFacts& facts
     case TargetEnd::manual:
       return fmt::format("parked {} until an operator releases it{}", job, probe_reason(report));
     case TargetEnd::stale:
+      if (facts.fate == JobFate::waiting) return job + " waits for another job that died with it";
       return fmt::format("discarded an outdated check of {}: {}", job, report.note);
     case TargetEnd::fenced: return fmt::format("lost the claim on {}: {}", job, report.note);
     case TargetEnd::given_back:

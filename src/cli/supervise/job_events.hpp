@@ -10,7 +10,7 @@
 namespace ql3::cli {
 
 // What a transition did with a job. `unreported` means that it may or may not run again.
-enum class JobFate { unreported, requeued, delayed, failed, cancelled };
+enum class JobFate { unreported, requeued, delayed, failed, cancelled, waiting };
 
 // What is known of a job besides its report.
 struct JobFacts {

@@ -86,6 +86,7 @@ void JobLog::complete(const Delivery& delivery, Batch& jobs, PassReport& report)
 
 void JobLog::log_job(const TargetReport& report, const JobFacts& facts, Level level) const {
   const bool has_failed = report.end == TargetEnd::concluded && facts.fate == JobFate::failed;
+  if (report.end == TargetEnd::stale && facts.fate == JobFate::waiting) level = Level::debug;
   tell(listener_, has_failed ? Level::warning : level, describe_job_event(report, facts));
 }
 

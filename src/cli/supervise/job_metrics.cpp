@@ -14,6 +14,11 @@ namespace {
 auto jobs_by_gauge_state(const oncall::KindCounts& counts) {
   auto jobs = counts.jobs;
   for (const oncall::JobGroup& group : counts.groups) {
+    // Nor must one on "dead" while jobs take turns.
+    if (group.state == "dead" && !group.worker.facts.silence.waits_for.empty()) {
+      jobs["dead"] -= group.jobs;
+      jobs["awaits_turn"] += group.jobs;
+    }
     if (group.state != "unknown" || !group.worker.facts.silence.awaits_result()) continue;
     jobs["unknown"] -= group.jobs;
     jobs["awaits_result"] += group.jobs;

@@ -64,15 +64,16 @@ class SourceSetup {
  private:
   void check_options() const {
     const presets::AttachRequest& queue = request_.queue;
-    if (queue.table.name.empty() && queue.table != presets::TableRequest()) {
+    if (queue.table.name.empty() && queue.table.needs_table()) {
       throw std::invalid_argument("--running, --requeue and related options need --table");
     }
     if (!request_.view.empty() &&
-        (!queue.table.name.empty() || queue.max_deaths || queue.max_runtime ||
+        (queue.table != presets::TableRequest() || queue.max_deaths || queue.max_runtime ||
          queue.restart_stalled || queue.has_fence.has_value() || queue.spare_deploys.has_value() ||
          !queue.on_death.empty() || queue.trust_pooler.has_value())) {
       throw std::invalid_argument(
-          "--view excludes --table, --max-deaths, --max-runtime, --no-fence, --spare-deploys, "
+          "--view excludes --table, --then, --max-deaths, --max-runtime, --no-fence, "
+          "--spare-deploys, "
           "--on-death, --trust-pooler and --restart-stalled");
     }
     if (!queue.table.name.empty() && request_.kinds.size() > 1) {
@@ -177,6 +178,9 @@ class SourceSetup {
       std::vector<presets::Queue> queues = presets::detect_queues(queue_);
       const auto attached = std::ranges::count_if(queues, &presets::Queue::installed_revision);
       std::erase_if(queues, [&](const presets::Queue& each) { return !is_usable(each); });
+      if (request_.queue.table.then && queues.size() > 1) {
+        throw std::invalid_argument("--then applies to one queue; choose it with --kind");
+      }
       if (const auto added = std::ranges::count(queues, 0, &presets::Queue::installed_revision)) {
         presets::require_room_for(static_cast<std::size_t>(attached + added));
       }

@@ -53,6 +53,8 @@ Silence silence_column(const nlohmann::json& row) {
   }
   silence.was_shut_down = flag("shutdown");
   silence.has_lost_candidate = flag("lost_candidate");
+  silence.waits_for = text_column(*found, "waits_for");
+  silence.takes_turns = flag("takes_turns");
   silence.is_refused = flag("refused");
   for (const auto& pid : found->value("sessions", nlohmann::json::array())) {
     if (pid.is_number_unsigned()) silence.sessions.push_back(pid.get<int>());

@@ -40,6 +40,11 @@ struct Silence {
   // The wrapper runs. Some of the processes that may have taken the job have ended, but not all.
   bool has_lost_candidate = false;
 
+  // Before their last attempt, a dead worker's jobs are requeued one at a time. Either this one
+  // waits for the job with this ID, or one of those that take turns can be requeued now.
+  std::string waits_for;
+  bool takes_turns = false;
+
   // The worker has ended normally, and the writer of the job's row may still record a result.
   bool awaits_result() const { return reason == "awaits_result"; }
   bool ends_by_itself() const { return awaits == Awaits::release || has_witness; }

@@ -54,6 +54,11 @@ def pid_of(site, job):
     return int(site.starts(job)[-1].partition("/")[2])
 
 
+def kill_children(site, pool, *pids):
+    until(lambda: site.incarnation(pool, f"children @> ARRAY{list(pids)}"), "the wrapper to see the children")
+    send(pids, signal.SIGKILL)
+
+
 def lines_of(site, name):
     path = site.folder / name
     return len(path.read_text().split()) if path.exists() else 0
@@ -65,8 +70,7 @@ def named_child_is_recovered(site):
     site.add("lost", "kept")
     pool = start_pool(site, 2)
     victim, _ = pid_of(site, "lost"), pid_of(site, "kept")
-    until(lambda: site.incarnation(pool, f"{victim} = ANY (children)"), "the wrapper to see the child")
-    send([victim], signal.SIGKILL)
+    kill_children(site, pool, victim)
     until(lambda: len(site.starts("lost")) == 2, "the job to run again")
     site.supervisor.expect("the job's process exited")
     site.same(len(site.starts("kept")), 1, "the job of the other child runs once")

@@ -71,6 +71,7 @@ std::optional<Queue> read_table_comment(std::string_view comment, std::string_vi
       return std::nullopt;
     }
     table_placeholders(*queue.settings.table, "", "");
+    then_placeholders(queue.settings.table->options.then);
     queue.preset =
         preset_for_table(stored.at("preset").get<std::string>(), kind,
                          stored.at("table").get<std::string>(), queue.settings.table->options);
@@ -139,6 +140,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
   settings.restart_stalled = Milliseconds(stored.value("restart_stalled_ms", Milliseconds::rep{0}));
+  settings.then = stored.value("then", "");
   settings.has_outbox = stored.value("outbox", false);
   settings.spare_deploys = stored.value("spare_deploys", false);
   if (stored.contains("result_wait_ms")) {

@@ -189,6 +189,16 @@ ScriptValues declared_placeholders(const TableOptions& options) {
           {"running:", "(" + options.running + ")"}};
 }
 
+ScriptValues then_placeholders(const std::string& statement) {
+  const std::string body = then_statement(statement);
+  const std::vector<SqlToken> tokens = split_sql("--then", statement);
+  const bool has_plan = !tokens.empty() && !tokens.front().is("notify");
+  return {{"then_statement", body},
+          {"then_trial",
+           has_plan ? fmt::format("FOR ql3_line IN EXPLAIN {} LOOP END LOOP;", join_sql(tokens))
+                    : fmt::format("IF false THEN {} END IF;", body)}};
+}
+
 ScriptValues table_placeholders(const JobTable& table, const std::string& name,
                                 const std::string& functions) {
   const TableOptions& options = table.options;
@@ -240,8 +250,6 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
       {"requeue_statement", update("--requeue", options.requeue)},
       {"fail_statement", update("--fail", options.fail)},
       {"fail_when", sql_or("--fail-when", options.fail_when, "false")},
-      {"then", sql_or("--then", options.then, "")},
-      {"then_statement", then_statement(options.then)},
       {"waiting", sql_or("--waiting", options.waiting, "false")},
       {"due", sql_or("--due", options.due, "NULL::timestamptz")},
       {"has_queue", boolean(!options.queue.empty())},

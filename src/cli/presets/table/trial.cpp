@@ -150,10 +150,7 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   attempt("--waiting", options.waiting, planning_of("SELECT FROM @table@ WHERE (@waiting@)"));
   attempt("--due", options.due, planning_of("SELECT FROM @table@ WHERE (@due@) <= now()"));
   attempt("--queue-column", options.queue, planning_of("SELECT @queue:job@ FROM @table@ AS job"));
-  const std::vector<SqlToken> then = split_sql("--then", options.then);
-  const bool has_plan = !then.empty() && !then.front().is("notify");
-  attempt("--then", options.then,
-          has_plan ? planning_of("@then@") : "IF false THEN @then_statement@ END IF;");
+  attempt("--then", options.then, "@then_trial@");
 
   warn_of_excluded_values(connection, queue, run_as, "--running", options.running);
   warn_of_excluded_values(connection, queue, run_as, "--requeue", options.requeue);
