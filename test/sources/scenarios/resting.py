@@ -74,7 +74,7 @@ def first_job_of_an_empty_queue(site):
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "it finds the queue's first job")
 
 
-@scenario(only("tasks", because="this rule does not depend on the source"), only_watch)
+@scenario(only("tasks", because="this rule does not depend on the source"), only_watch, timed=True)
 def stall_of_an_empty_queue(site):
     watch_beside_an_empty_queue(site, attach=("--restart-stalled", "3s", *WAITING))
     worker = stalled_worker(site, "stalled")

@@ -61,7 +61,7 @@ def await_restart(site, worker):
     site.ok(worker.wait(DEADLINE) != 0, "the wrapper exits with a failure, so that its manager restarts it")
 
 
-@scenario(ci=["graphile_worker", "tasks"])
+@scenario(ci=["graphile_worker", "tasks"], timed=True)
 def worker_stops_fetching(site):
     supervise(site)
     worker = stalled_worker(site, "stalled")
@@ -74,7 +74,7 @@ def worker_stops_fetching(site):
     site.ok("worker_restarted" in checks(site, "warn"), "doctor shows the restart")
 
 
-@scenario(only("tasks", "river", because="only --table differs from the presets"), ci=["tasks"])
+@scenario(only("tasks", "river", because="only --table differs from the presets"), ci=["tasks"], timed=True)
 def worker_hangs_in_its_fetch(site):
     supervise(site)
     worker = stalled_worker(site, "stalled")
@@ -92,7 +92,7 @@ def worker_hangs_in_its_fetch(site):
     site.hold("successor", "next")
 
 
-@scenario(ci=["river"])
+@scenario(ci=["river"], timed=True)
 def idle_worker_is_not_at_fault(site):
     supervise(site)
     worker = stalled_worker(site, "idle")
@@ -121,7 +121,7 @@ def busy_worker_is_not_stalled(site):
     outlasts(site, worker, "a worker that holds a job is not restarted")
 
 
-@scenario(only("oban", "oban_no_trigger", because="the other libraries store their pauses"))
+@scenario(only("oban", "oban_no_trigger", because="the other libraries store their pauses"), timed=True)
 def pause_is_hidden(site):
     supervise(site, shows_pauses=False)
     worker = stalled_worker(site, "paused")
@@ -129,7 +129,7 @@ def pause_is_hidden(site):
     outlasts(site, worker, "a queue that may be paused is only reported")
 
 
-@scenario(rules)
+@scenario(rules, timed=True)
 def limit_or_lock_holds_jobs_back(site):
     supervise(site)
     idle = stalled_worker(site, "idle")
@@ -142,7 +142,7 @@ def limit_or_lock_holds_jobs_back(site):
     outlasts(site, busy, "a locked job cannot be taken")
 
 
-@scenario(rules)
+@scenario(rules, timed=True)
 def job_in_another_queue(site):
     supervise(site)
     site.db.rows("CREATE TABLE reports (id int PRIMARY KEY, status text); INSERT INTO reports VALUES (1, 'queued')")
@@ -160,7 +160,7 @@ def job_in_another_queue(site):
     await_restart(site, worker)
 
 
-@scenario(rules)
+@scenario(rules, timed=True)
 def restart_does_not_help(site):
     supervise(site)
     workers = [stalled_worker(site, name) for name in "ab"]
@@ -173,7 +173,7 @@ def restart_does_not_help(site):
     site.hold("successor", "next")
 
 
-@scenario(rules)
+@scenario(rules, timed=True)
 def row_is_never_fetched(site):
     supervise(site)
     worker = stalled_worker(site, "first")
@@ -185,7 +185,7 @@ def row_is_never_fetched(site):
 
 
 @scenario(lambda source, _: None if source.has_trigger else "without a trigger, only the option makes ql3 note who serves a queue",
-          ci=["solid_queue"])
+          ci=["solid_queue"], timed=True)
 def doctor_suggests_the_option(site):
     supervise(site, limit="off")
     worker = stalled_worker(site, "stalled")

@@ -21,7 +21,7 @@ from suite.sources import SOURCES, Source
 
 MODES = ("supervise", "watch", "no_watcher")
 SCENARIOS = []
-CELLS_PER_PART = 8
+CELLS_PER_PART, TIMED_CELLS_PER_PART = 8, 3
 
 
 @dataclass(frozen=True, eq=False)
@@ -161,14 +161,11 @@ def select(words):
 
 def print_parts(cells, is_brief):
     """The cells of a part share a server, in which their queue is installed once."""
-    groups = by_source([cell for cell in cells if not cell.scenario.timed])
-    parts = [group[start:start + CELLS_PER_PART] for group in groups for start in range(0, len(group), CELLS_PER_PART)]
-    options = ["--brief"] if is_brief else []
-    for part in sorted(parts, key=len, reverse=True):
-        print(*(cell.word for cell in part), *options)
-    for cell in cells:
-        if cell.scenario.timed:
-            print(cell.word, *options, "--timed")
+    for is_timed, size in (True, TIMED_CELLS_PER_PART), (False, CELLS_PER_PART):
+        groups = by_source([cell for cell in cells if cell.scenario.timed == is_timed])
+        parts = [group[start:start + size] for group in groups for start in range(0, len(group), size)]
+        for part in sorted(parts, key=len, reverse=True):
+            print(*(cell.word for cell in part), *["--brief"] * is_brief, *["--timed"] * is_timed)
 
 
 def run(server, cell, compares):

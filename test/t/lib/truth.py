@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from incident import Visitor, scrape_text
-from tap import DEADLINE
+from tap import DEADLINE, vital
 from wrapped import until
 
 # The checks that a mistake in a worker's setup may fail, and those that a running job may.
@@ -199,7 +199,7 @@ def compare(world):
     checks = []
     for name, find_fault, limit in (("doctor and status --check fit the jobs", verdicts_fault, DEADLINE),
                                     ("the requeues that ql3 reports are those that happened", requeues_fault, DEADLINE),
-                                    ("each printed command repairs or refuses", commands_fault, 0)):
+                                    (vital("each printed command repairs or refuses"), commands_fault, 0)):
         fault = settled(find_fault, world, limit)
         checks.append((not fault, f"truth: {name}", fault or ""))
     return checks
