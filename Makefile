@@ -121,14 +121,16 @@ demo-programs: deps
 	+@if [ -e build/configured ]; then $(again) $(parallel) pgroot; else $(checkers) KIND=unoptimized demo; fi
 
 # Where npm or PyPI can't be reached, install-queues says so.
-demo: demo-programs ## kill a real queue's worker and recover its jobs
+demo: demo-programs ## recover a real queue's jobs, fence a frozen supervisor, and run a repeated request once
 	@test/tools/install-queues build/queues graphile_worker
 	@if [ -x build/queues/graphile_worker/worker ]; then demo/queue/run; else \
-		echo 'the queue demo needs that package; running make demo-fleet instead'; demo/run; fi
+		echo 'part 1 of the demo needs that package, and is left out'; fi
+	@demo/extension
+	@printf '\n%s\n' 'Your own queue: docs/1-start/quickstart.md. Longer demos: make demo-fleet demo-switchover'
 
 demo-picture: demo-programs ## regenerate docs/demo.svg from a run of the demo
 	@test/tools/install-queues build/queues graphile_worker
-	@demo/queue/run >build/demo.txt && demo/picture docs/demo.svg <build/demo.txt
+	@{ demo/queue/run && demo/extension; } >build/demo.txt && demo/picture docs/demo.svg <build/demo.txt
 
 demo-fleet: demo-programs ## run 60 workers and three supervisors, and kill or freeze some of each
 	@demo/run
@@ -284,7 +286,7 @@ clean: ## remove everything that was built
 	rm -rf build ql3.so ql3*--1.0.0--1.1.0.sql ql3*--1.1.0--1.2.0.sql ql3*--1.2.0--1.3.0.sql ql3*--1.3.0--1.4.0.sql ql3*--1.4.0--1.5.0.sql ql3*--1.5.0--1.6.0.sql ql3*--1.6.0--1.7.0.sql
 
 help: ## this list
-	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1\t\2/p' Makefile | expand -t 18
+	@tools/list-targets Makefile
 
 .PHONY: all extension client units sanitized install install-extension install-client deps deps-check pgroot server-copy plain-server-copy contract errors pages format html demo demo-programs demo-picture \
 	demo-fleet demo-switchover check check-world check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind \

@@ -12,6 +12,8 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+# In seconds. It only ends a demo that has already failed.
+DEADLINE = int(os.environ.get("QL3_DEADLINE", "300"))
 PR_SET_PDEATHSIG = 1
 LIBC = ctypes.CDLL(None)
 
@@ -31,7 +33,8 @@ class Stage:
         self.began = time.monotonic()
         self.dir = ROOT / "build" / "demo"
         self.processes = {}
-        self.environment = {k: v for k, v in os.environ.items() if not k.startswith("PG")}
+        self.environment = {k: v for k, v in os.environ.items()
+                            if not k.startswith("PG") and k not in ("QL3_DSN", "DATABASE_URL")}
         self.environment["LC_ALL"] = "C.UTF-8"
         self.interrupted = None
         self.deferring = True
@@ -134,7 +137,7 @@ class Stage:
     def errors(self, name):
         return (self.dir / f"{name}.err").read_text(encoding="utf-8", errors="replace")
 
-    def wait_for(self, what, condition, seconds=40):
+    def wait_for(self, what, condition, seconds=DEADLINE):
         """Wait until condition() is true; after so many seconds the demo has failed."""
         end = time.monotonic() + seconds
         while not condition():
