@@ -66,6 +66,7 @@ def bad_job_fails_alone(site):
     until(lambda: site.listed(waiting[0], "incarnation_state") != ("exited",), "the last turn")
     if site.kind in DUE_NOW:
         site.sql(f"UPDATE {site.source.table} SET {DUE_NOW[site.kind]}")
+    site.await_start("fourth", *waiting)
     site.finish(*waiting, "other", "kept")
     site.same([site.starts(job) for job in (second, *waiting, "kept")], [["first", "second", "fourth"]] * 2 + [["survivor"]],
               "the healthy jobs finish")
