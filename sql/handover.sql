@@ -67,6 +67,15 @@ CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed ov
 CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed over');
 TABLE shown;
 
+-- A repeated handover keeps the job's place in its host's backlog, and reserves it for that host again.
+UPDATE jobs SET run_id = 'fifth';
+CALL visit('1 min', 'idle:1', 'unknown');
+CALL visit('2 min', 'idle:1', 'unknown');
+SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE kind = 'handover';
+SELECT count(*) FROM ql3_claim('idle:1', kinds => '{handover}');
+CALL visit('3 min', 'idle:1', 'unknown');
+SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE kind = 'handover';
+
 SELECT rule, id FROM ql3_verify() WHERE kind = 'handover';
 DELETE FROM run_recovery_controls WHERE kind = 'handover';
 DELETE FROM judgements WHERE kind = 'handover';

@@ -92,21 +92,39 @@ bool is_handed_over(const situation& now, const settle_request& how) {
 // Within the longest delay that a retry can have.
 std::int64_t delay_until(instant time, instant clock) { return std::clamp<std::int64_t>(time - clock, 0, lease_max); }
 
+bool is_host_verdict(const settle_request& how) {
+  return how.next_owner && (how.is_verdict || how.note.value_or("").starts_with(handover_note));
+}
+
+bool is_host_handover(const situation& now, const settle_request& how) {
+  return is_host_verdict(how) && is_handed_over(now, how) && !says_running(how.note.value_or(""));
+}
+
+// An idle supervisor hands a busy host's jobs over every 10 s. If each went to the end of that host's backlog, some
+// would never be reached. The jobs of a host that does not come lose their place.
+instant place_in_backlog(const situation& now) {
+  std::optional<recorded_handover> const first = read_unanswered_handover(*now.row, read_last_check(*now.row));
+  if (!first || now.clock >= later(first->since, handover_patience)) return now.clock;
+  return std::min(first->since, now.clock);
+}
+
 ending settled_as_retry(const situation& now, settle_request how, const unsigned char (&request)[digest_size],
                         std::string_view word) {
   // Failures close a dispatch as unknown, and a provider that is still working on it cannot tell yet.
   std::optional<instant> const check_at =
       now.row->kind == dispatch_kind ? pending_dispatch_check(now.row->id, now.row->observed_at) : std::nullopt;
   if (check_at && !how.delay) how.delay = delay_until(*check_at, now.clock);
-  return retried(now, how, request, word, !check_at && !is_handed_over(now, how));
+  ending end = retried(now, how, request, word, !check_at && !is_handed_over(now, how));
+  if (how.delay == 0 && is_host_handover(now, how)) end.due_at = place_in_backlog(now);
+  return end;
 }
 
 // Later claims and the screens read this to tell a verdict that names a host from a plain retry.
 void add_host_verdict(judgement& what, const situation& now, const settle_request& how) {
   std::string_view const note = how.note.value_or("");
-  if (!how.next_owner || !(how.is_verdict || note.starts_with(handover_note))) return;
+  if (!is_host_verdict(how)) return;
   what.verdict = to_text(says_running(note) ? probe_verdict::running : probe_verdict::unknown);
-  if (!says_running(note) && is_handed_over(now, how)) what.evidence = handover_evidence(*how.next_owner);
+  if (is_host_handover(now, how)) what.evidence = handover_evidence(*how.next_owner);
 }
 
 ending ended_as(const situation& now, const settle_request& how, const unsigned char (&request)[digest_size],

@@ -15,7 +15,7 @@ namespace {
 
 constexpr char due_index[] = "run_recovery_controls_due_idx";
 // Rows left to others that one scan passes. What is due behind more of them is found by the sweep, and at the latest
-// here, when their 10 s are over.
+// here, when their 10 s are over, or handover_patience for repeated handovers.
 constexpr int left_rows_max = 4096;
 
 struct found_rows {
@@ -36,7 +36,8 @@ bool is_held(TupleTableSlot* slot, instant clock) {
 bool is_left(TupleTableSlot* slot, std::string_view claimer, instant due, instant clock) {
   slot_columns<control_layout> const row(slot);
   return !row.has(control_expires_at) && row.has(control_owner) &&
-         is_left_to_another(row.text(control_owner), claimer, due, clock);
+         is_left_to_another(row.text(control_owner), claimer, row.maybe_time(control_next_claim_at).value_or(due),
+                            clock);
 }
 
 // With a dirty snapshot: it shows, beside what is committed, what others are writing just now. An entry that it does
