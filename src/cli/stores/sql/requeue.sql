@@ -18,6 +18,7 @@ BEGIN
 
   -- The operator may have taken minutes to confirm. The attempt covers the state of its wrapper, but
   -- not the result of a watcher that has seen the worker since.
+  WITH job AS MATERIALIZED (@attempts@)
   SELECT jsonb_object_agg(wanted.id, ARRAY[refusal]) FILTER (WHERE refusal IS NOT NULL),
          jsonb_agg(jsonb_build_object(
            'id', job.id, 'run_id', job.run_id, 'lost_at', job.lost_at, 'verdict', 'not_running', 'supervisor', 'operator',
@@ -30,7 +31,7 @@ BEGIN
            FILTER (WHERE refusal IS NULL)
     INTO refusals, verdicts
     FROM jsonb_each(shown) AS wanted (id, seen)
-    LEFT JOIN (@attempts@) AS job ON (job.id, job.attempt) = (wanted.id, seen ->> 'attempt'),
+    LEFT JOIN job ON (job.id, job.attempt) = (wanted.id, seen ->> 'attempt'),
          LATERAL (SELECT CASE WHEN job.id IS NULL THEN 'stale'
                               WHEN @by_watchers@ AND NOT @force@ AND job.result IN ('alive', 'unchecked')
                               THEN job.result END) AS decision (refusal);
