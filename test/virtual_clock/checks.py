@@ -116,6 +116,37 @@ def stuck_jobs_fill_no_batch(world, why):
 
 
 @case(*ALONE)
+def search_goes_on_after_its_limit(world):
+    live, victim = start(world), start(world)
+    world.db.rows(f"TRUNCATE {HOME}_attempts")  # so that the last job's record comes last
+    take_many(victim, 1, 20001)
+    world.rows("INSERT INTO ql3_watch_public.ql3_watch_holds SELECT 'jobs', generate_series(1, 20000), 'a test'")
+    Host.exit(victim)
+    live.check()
+    status = world.status(20001)
+    world.db.rows(f"TRUNCATE jobs, {HOME}_attempts, ql3_watch_public.ql3_watch_holds")
+    assert status == "queued", "one check finds a job behind 20,000 parked ones"
+
+
+@case(*ALONE)
+def check_reads_no_replaced_table(world):
+    live = start(world)
+    Host.exit(start(world).take(1))
+    with changed(world, "ALTER TABLE jobs RENAME TO former; CREATE VIEW jobs AS SELECT * FROM former WHERE 1 / (id - 1) = 0",
+                 "DROP VIEW jobs; ALTER TABLE former RENAME TO jobs"):
+        refusal = refusal_of(world, None, f"SELECT {HOME}_incarnation_recover(%s)", live.tag)
+    assert refusal == "55000", "the check reports the damage, and does not run the view"
+
+
+@case(*ALONE)
+def check_turns_row_security_off(world):
+    victim = start(world).take(1)
+    with with_trigger(world, "UPDATE ON jobs", "ASSERT current_setting('row_security') = 'off'"):
+        victim.exit()
+    assert world.status(1) == "queued", "so a policy that would hide jobs raises an error"
+
+
+@case(*ALONE)
 def failing_job_backs_off(world):
     start(world)
     with with_trigger(world, "UPDATE ON jobs FOR EACH ROW WHEN (NEW.status = 'queued')", "RAISE 'no'"):
