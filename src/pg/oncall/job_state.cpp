@@ -4,6 +4,7 @@
 
 #include "core/lock_conflict.hpp"
 #include "core/next_owner.hpp"
+#include "pg/recovery/claim_end.hpp"
 #include "pg/recovery/history.hpp"
 #include "pg/recovery/last_check.hpp"
 #include "pg/server/long_text.hpp"
@@ -126,7 +127,13 @@ job_status job_classifier::classify(const listed_job& job, const std::optional<l
   job_check check = surveyed_check(job);
   bool const was_released = !check.fresh && control && control->control.st == state::available;
   bool const is_alive = check.fresh && check.result == job_state::alive;
-  if (!is_alive && control && control->is_incident_of(job.row)) check = decisive_check(check, claimed_check(*control));
+  if (!is_alive && control && control->is_incident_of(job.row)) {
+    job_check const claimed = claimed_check(*control);
+    check = decisive_check(check, claimed);
+    // A survey tells why the worker is dead, but not why the job has not been requeued.
+    if (check.result == job_state::dead && control->ended_result == to_text(concluded_as::failed))
+      check.reason = claimed.reason;
+  }
   job_status status{check.result, check.reason, check, control ? control->control.version : 0};
   if (control && control->control.st == state::manual) {
     status.shown = job_state::parked;

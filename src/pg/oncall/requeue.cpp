@@ -69,9 +69,11 @@ class operator_requeue {
     job_ = *job;
     status_ = job_classifier(request_.kind).classify(job_, control);
     if (attempt_key(job_, status_) != request_.attempt) return "stale";
-    // A source on another server can list an attempt for a moment after its transition.
+    // A source on another server can list an attempt for a moment after its transition. If it still does after a
+    // minute, that server has declined the transition, as it does for a job that waits for its turn.
     if (control && control->is_incident_of(job_.row) && control->control.st == state::resolved &&
-        control->ended_result == to_text(concluded_as::applied))
+        control->ended_result == to_text(concluded_as::applied) &&
+        clock_now() < later(control->observed_at, one_minute))
       return "stale";
     if (status_.last_check.needs_force() && !request_.force) return name_of(status_.last_check.result);
     return std::nullopt;

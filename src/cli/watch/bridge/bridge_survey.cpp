@@ -1,12 +1,40 @@
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/watch/bridge/bridge.hpp"
 #include "cli/watch/bridge/shared_evidence.hpp"
+#include "client/base/text.hpp"
 #include "client/survey/rows.hpp"
+#include "core/limits.hpp"
 
 namespace ql3::cli::watch {
+
+namespace {
+
+// Other hosts see only the results of workers, so those of dead ones carry a transition's error.
+WorkerResults with_failed_requeue(Connection& control, const std::string& kind,
+                                  WorkerResults results) {
+  const auto is_dead = [](const auto& each) { return each.second.state == WorkerState::dead; };
+  if (std::ranges::none_of(results, is_dead)) return results;
+  const Parameter name = kind;
+  const Result failed = control.query(
+      "SELECT id, error FROM ql3_watch.jobs WHERE kind = $1 AND failed_at IS NOT NULL"
+      " ORDER BY lost_at LIMIT 1",
+      {&name, 1}, control_call_limit);
+  if (failed.rows() == 0) return results;
+  for (auto& each : results) {
+    if (!is_dead(each)) continue;
+    std::string& reason = each.second.reason;
+    reason +=
+        fmt::format("; the requeue of job {} failed: {}", failed.text(0, 0), failed.text(0, 1));
+    reason = ascii_text(clean_text(reason, note_max));
+  }
+  return results;
+}
+
+}  // namespace
 
 // A survey of any kind may begin with this read.
 DatabaseTime Bridge::read_clock() {
@@ -83,8 +111,9 @@ JobsByWorker Bridge::read_jobs(const std::string& kind, const SurveyPosition& fr
 
 bool Bridge::report(const std::string& owner, const std::string& kind,
                     std::chrono::seconds valid_for, const WorkerResults& results) {
-  findings_.note_results(kind, results, valid_for);
-  return surveys_.report(owner, kind, valid_for, results);
+  const WorkerResults shown = with_failed_requeue(control_, kind, results);
+  findings_.note_results(kind, shown, valid_for);
+  return surveys_.report(owner, kind, valid_for, shown);
 }
 
 SightingsByName Bridge::read_sightings(const std::string& kind,

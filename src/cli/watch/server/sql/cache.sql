@@ -79,6 +79,11 @@ BEGIN
   UPDATE ql3.judgements SET result = 'stale'
    WHERE (kind, id) = (OLD.kind COLLATE "C", OLD.id COLLATE "C") AND result = 'concluded' AND version >= 0
      AND (run_id, lost_at) = (OLD.run_id COLLATE "C", OLD.lost_at);
+  -- An operator's requeue would take the job for one that has just been requeued.
+  UPDATE ql3.run_recovery_controls SET ended_result = 'stale'
+   WHERE ctid = (SELECT ctid FROM ql3.run_recovery_controls
+                  WHERE (kind, id) = (OLD.kind COLLATE "C", OLD.id COLLATE "C") AND ended_result = 'concluded'
+                    FOR NO KEY UPDATE SKIP LOCKED);
   RETURN NULL;
 END $$;
 
