@@ -15,7 +15,8 @@ namespace {
 
 std::string recovery_columns() {
   return "SELECT kind, id, coalesce(evidence ->> 'summary'::text, note, 'by ' || owner), " +
-         age_of("judged_at") + ", evidence, (EXTRACT(epoch FROM judged_at) * 1000000)::bigint";
+         age_of("judged_at") +
+         ", evidence, (pg_catalog.date_part('epoch', judged_at) * 1e6::float8)::bigint";
 }
 
 // Empty unless the evidence is that of a wrapper.
