@@ -135,12 +135,16 @@ def only(*queues, older=()):
     return mark
 
 
-def run_cases(*cases):
-    """Runs each case for every preset, or for those on the command line, in a fresh database."""
+def run_cases(*cases, sampled=False):
+    """Runs each case for every preset, or for those on the command line, in a fresh database.
+
+    `sampled` is for tests of what all presets share. CI then runs each case with two presets, which take turns.
+    """
     stage = start_stage()
     for case in selected(cases):
         tap.note(case.__name__)
-        for queue, release in getattr(case, "releases", [(queue, queue.kind) for queue in QUEUES]):
+        queues = QUEUES[cases.index(case) % 3::3] if sampled and not (tap.EXTENDED or sys.argv[1:]) else QUEUES
+        for queue, release in getattr(case, "releases", [(queue, queue.kind) for queue in queues]):
             if sys.argv[1:] and release not in sys.argv[1:]:
                 continue
             if queue.is_real and not os.path.exists(f"{ROOT}/build/queues/{release}/worker"):
