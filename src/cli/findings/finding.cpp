@@ -100,8 +100,8 @@ std::vector<Finding> with_workers_grouped(const std::vector<Finding>& findings) 
     };
     const bool is_healthy_worker =
         finding.check == "protected" || finding.check == "protected_by_probe";
-    const auto group = is_healthy_worker ? std::ranges::find_if(shown, is_alike) : shown.end();
-    if (group == shown.end()) {
+    const auto group = std::ranges::find_if(shown, is_alike);
+    if (!is_healthy_worker || group == shown.end()) {
       shown.push_back(std::move(finding));
     } else {
       group->subject = oncall::counted(++group->count, "worker");
