@@ -86,7 +86,7 @@ def worker_dies_beside_a_web_server(site):
     site.same(states(site, "job", "other"), ["running"] * 2, "the jobs stay alive, because the server has a connection too")
 
 
-@scenario(own_table, no_watcher=True)
+@scenario(own_table)
 def script_runs_steps(site):
     """It waits for a migration, takes its job with psql, and runs the job's steps as programs."""
     site.supervise()

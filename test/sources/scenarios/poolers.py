@@ -20,7 +20,7 @@ def renaming_pooler(site):
     return {"DATABASE_URL": url, "QL3_DSN": url}
 
 
-@scenario(only("river_no_trigger", because="the test needs a real library that works in transaction mode"), no_watcher=True)
+@scenario(only("river_no_trigger", because="the test needs a real library that works in transaction mode"))
 def name_is_replaced(site):
     site.supervise()
     pooled = renaming_pooler(site)

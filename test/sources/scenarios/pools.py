@@ -132,7 +132,7 @@ def recycling_is_no_alarm(site):
     site.same((states, len(site.starts("long"))), ({("running",)}, 1), "the job stays alive")
 
 
-@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), no_watcher=True)
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"))
 def limit_of_pools_is_stated(site):
     site.supervise()
     pool = start_pool(site, 2)

@@ -83,8 +83,12 @@ class Site(StagedQueue):
         return self.ql3("detach", self.queue.name, *words, **options)
 
     def supervise(self, kind=None):
-        return self.ql3("supervise", "--once", "--probe", f"{kind or self.queue.kind}={PROBE}",
+        return self.ql3("supervise", "--once", "--probe", f"{kind or self.queue.kind}={PROBE}", "--lease", "1min", "--probe-timeout", "20s",
                         user="supervisor", check=False)
+
+    def recover(self, *jobs):
+        """On a slow machine, one pass may leave a job to the next."""
+        tap.until(lambda: self.supervise() and all(self.state(job) != "running" for job in jobs), f"the recovery of {jobs}")
 
     def add(self, limit=20):
         return self.value(self.queue.add, limit=limit)
