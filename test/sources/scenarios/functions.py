@@ -41,6 +41,6 @@ def statements_with_a_trigger(site):
     check_functions(site)
 
 
-@scenario(in_one_mode, lambda source, _: "the previous scenario covers it" if source.has_trigger else None, ci="all", no_watcher=True)
+@scenario(in_one_mode, lambda source, _: "the previous scenario covers it" if source.has_trigger else None, ci=["tasks_no_trigger"], no_watcher=True)
 def statements_without_a_trigger(site):
     check_functions(site)

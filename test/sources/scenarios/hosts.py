@@ -108,7 +108,7 @@ def after_a_check(site):
 
 
 @scenario(lambda source, _: "the queue names the host itself, so host names must be unique, as without the wrapper"
-          if source.kind in ("oban", "river", "solid_queue") else None)
+          if source.kind in ("oban", "river", "solid_queue") else None, extended=True)
 def pod_shares_the_name_of_a_host(site):
     cluster = Cluster(site, "web-0")
     worker = in_pod(site, "web-0")
@@ -122,7 +122,7 @@ def pod_shares_the_name_of_a_host(site):
     site.same(site.state("web-0"), "running", "and after its wrapper has gone silent")
 
 
-@scenario()
+@scenario(extended=True)
 def host_network(site):
     cluster = Cluster(site, "agent", hostNetwork=True, nodeName="node-1")
     worker = in_pod(site, "node-1")

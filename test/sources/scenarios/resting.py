@@ -74,7 +74,7 @@ def first_job_of_an_empty_queue(site):
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "it finds the queue's first job")
 
 
-@scenario(only("tasks", because="this rule does not depend on the source"), only_watch, timed=True)
+@scenario(only("tasks", because="this rule does not depend on the source"), only_watch, timed=True, extended=True)
 def stall_of_an_empty_queue(site):
     watch_beside_an_empty_queue(site, attach=("--restart-stalled", "3s", *WAITING))
     worker = stalled_worker(site, "stalled")
@@ -92,7 +92,7 @@ def worker_without_a_wrapper(site):
     lose_unwrapped_job(site)
 
 
-@scenario(only("river", "oban", because="the test needs an unwrapped worker that leaves no record"), only_watch)
+@scenario(only("river", "oban", because="the test needs an unwrapped worker that leaves no record"), only_watch, extended=True)
 def unwrapped_worker_of_an_empty_queue(site):
     watch_beside_an_empty_queue(site, "--probe", PROBE)
     await_vacancy(site)
@@ -106,7 +106,7 @@ def lose_unwrapped_job(site):
     site.ok(until(lambda: site.state("lost") == "waiting", "the requeue"), "the job of a dead process is found without any exit record")
 
 
-@scenario(only("procrastinate", "tasks", because="one preset and one table stand for the sources whose jobs name no host"), only_watch)
+@scenario(only("procrastinate", "tasks", because="one preset and one table stand for the sources whose jobs name no host"), only_watch, extended=True)
 def rest_under_kubernetes(site):
     count_calls(site)
     cluster = Cluster(site, "victim", options=RARELY)
@@ -117,7 +117,7 @@ def rest_under_kubernetes(site):
     site.ok(until(lambda: site.state("victim") == "waiting", "the requeue"), "the end of the pod ends the rest")
 
 
-@scenario(only("river_no_trigger", because="the test needs one source that the watcher reads in every pass"), only_watch)
+@scenario(only("river_no_trigger", because="the test needs one source that the watcher reads in every pass"), only_watch, extended=True)
 def plans_are_kept(site):
     count_calls(site)
     site.supervise("--interval", "200ms")

@@ -74,7 +74,7 @@ def worker_stops_fetching(site):
     site.ok("worker_restarted" in checks(site, "warn"), "doctor shows the restart")
 
 
-@scenario(only("tasks", "river", because="only --table differs from the presets"), ci=["tasks"], timed=True)
+@scenario(only("tasks", "river", because="only --table differs from the presets"), ci=["tasks"], timed=True, extended=True)
 def worker_hangs_in_its_fetch(site):
     supervise(site)
     worker = stalled_worker(site, "stalled")
@@ -121,7 +121,7 @@ def busy_worker_is_not_stalled(site):
     outlasts(site, worker, "a worker that holds a job is not restarted")
 
 
-@scenario(only("oban", "oban_no_trigger", because="the other libraries store their pauses"), timed=True)
+@scenario(only("oban", "oban_no_trigger", because="the other libraries store their pauses"), timed=True, extended=True)
 def pause_is_hidden(site):
     supervise(site, shows_pauses=False)
     worker = stalled_worker(site, "paused")
@@ -129,7 +129,7 @@ def pause_is_hidden(site):
     outlasts(site, worker, "a queue that may be paused is only reported")
 
 
-@scenario(rules, timed=True)
+@scenario(rules, timed=True, extended=True)
 def limit_or_lock_holds_jobs_back(site):
     supervise(site)
     idle = stalled_worker(site, "idle")
@@ -142,7 +142,7 @@ def limit_or_lock_holds_jobs_back(site):
     outlasts(site, busy, "a locked job cannot be taken")
 
 
-@scenario(rules, timed=True)
+@scenario(rules, timed=True, extended=True)
 def job_in_another_queue(site):
     supervise(site)
     site.db.rows("CREATE TABLE reports (id int PRIMARY KEY, status text); INSERT INTO reports VALUES (1, 'queued')")
@@ -160,7 +160,7 @@ def job_in_another_queue(site):
     await_restart(site, worker)
 
 
-@scenario(rules, timed=True)
+@scenario(rules, timed=True, extended=True)
 def restart_does_not_help(site):
     supervise(site)
     workers = [stalled_worker(site, name) for name in "ab"]
@@ -173,7 +173,7 @@ def restart_does_not_help(site):
     site.hold("successor", "next")
 
 
-@scenario(rules, timed=True)
+@scenario(rules, timed=True, extended=True)
 def row_is_never_fetched(site):
     supervise(site)
     worker = stalled_worker(site, "first")
