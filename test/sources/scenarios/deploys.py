@@ -38,7 +38,7 @@ def deploys_are_no_crash_loop(site):
     for name in "abc":
         deploy(site, name)
     site.same([site.state("long"), counts(site), site.starts("long")], ["waiting", (0, 3), list("abc")], "three deploys are no deaths")
-    site.ok(site.supervisor.expect("was shut down") and "retry delay" not in site.supervisor.output(), "the log says so, and nothing is delayed")
+    site.ok(site.await_cause("long", "was shut down") and "retry delay" not in site.supervisor.output(), "the log says so, and nothing is delayed")
     site.has(site.ql3("explain", site.kind, site.ids["long"]), "was shut down", "so does ql3 explain")
     site.ok("crash loop" not in site.ql3("status"), "there is no crash loop")
 

@@ -106,5 +106,5 @@ def several_holders(site):
     site.same(site.listed("job", "incarnation_state"), ("running",), "a live holder keeps the job")
     first.kill()
     site.await_state("job", "waiting")
-    site.ok(site.supervisor.expect("presumed dead"), "with one holder dead and one presumed dead, the job is presumed dead")
+    site.ok(site.await_cause("job", "presumed dead"), "with one holder dead and one presumed dead, the job is presumed dead")
     site.same(site.incarnation(second, "forfeited"), True, "the second is forfeited")

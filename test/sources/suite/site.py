@@ -252,6 +252,12 @@ class Site(QueueDatabase):
         return self.start(PROGRAM, "--log-level", "info", "requeue", self.kind, self.ids[job], "--stop-worker", "--grace", grace,
                           "--reason", "it hangs", "--yes", **environment)
 
+    def await_cause(self, job, text):
+        """Waits for the cause of a requeue in the log. A wrapper may exit before it logs its own recovery, so it has only the history."""
+        if self.mode == "no_watcher":
+            return until(lambda: text in self.ql3("explain", self.kind, self.ids[job], codes=None), f"{text!r} in the history")
+        return self.supervisor.expect(text)
+
     def audit(self, action):
         events = map(json.loads, self.ql3("--log-level", "error", "audit", "--json").splitlines())
         return [event for event in events if event.get("action") == action]
