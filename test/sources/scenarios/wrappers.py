@@ -57,7 +57,7 @@ def lose(site, *jobs):
     worker.die()
 
 
-@scenario(alone, ci=["graphile_worker", "solid_queue", "tasks_no_trigger"], no_watcher=True)
+@scenario(alone, ci=["graphile_worker", "solid_queue", "tasks_no_trigger"], no_watcher=True, timed=True)
 def only_worker_dies(site):
     site.set_up()
     victim = site.hold("victim", "lost")
