@@ -59,6 +59,7 @@ SELECT ql3_conclude('conclude', 'c', 'A', tok(2), 1, 'lost', '{"answer": "false"
 SELECT id FROM called WHERE id IN ('c', 'd');
 SELECT id, state, owner, waits, failure_count FROM control WHERE id IN ('c', 'd') ORDER BY id;
 SELECT id, result FROM ql3.judgements WHERE kind = 'conclude' AND id IN ('c', 'd') ORDER BY id;
+SELECT FROM extend_backoffs();
 SELECT count(*) FROM ql3_claim('B', 7, '5 min', tok(3));
 -- Stale because the facts changed: due at once with a clean count.
 UPDATE jobs SET lost_at = lost_at + interval '1 h', run_id = 'run-e2' WHERE id = 'e';

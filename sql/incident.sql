@@ -75,6 +75,7 @@ UPDATE jobs SET attempt = 7 WHERE id = 'f';
 SELECT ql3_conclude('incident', 'f', 'S', tok(1), 1, 'not_running');
 SELECT attempt, status FROM jobs WHERE id = 'f';
 SELECT id, result, run_id FROM history WHERE kind = 'incident' ORDER BY judgement_id;
+SELECT FROM extend_backoffs();
 
 -- A job that lives is looked at again and again: one row of history speaks for that, until something else is said.
 INSERT INTO jobs VALUES ('alive', 1, 'running', 'A', '2025-01-01');

@@ -20,6 +20,7 @@ SELECT count(*) FROM ql3_claim('A', 5, '5 min', tok(1));
 SELECT ql3_settle('observe', 'b', 'A', tok(1), 1, 'retry', '5 min'),
        ql3_settle('observe', 'c', 'A', tok(1), 1, 'manual'),
        ql3_settle('observe', 'd', 'A', tok(1), 1, 'resolved');
+SELECT FROM extend_backoffs();
 SELECT id, result FROM ql3_give_back('A', tok(1), '{observe}', '{e}', '{1}');
 SELECT id, state, owner, version, expires_at IS NOT NULL AS expires, next_claim_at IS NOT NULL AS next,
        failure_count, claimable FROM ql3_observe();

@@ -36,6 +36,7 @@ SELECT count(*) FROM ql3.judgements WHERE kind = 'prune';
 UPDATE jobs SET status = 'running', run_id = 'a2' WHERE id = 'a';
 SELECT id, version, failure_count FROM ql3_claim('B', 16, '5 min', tok(2), '{prune}') ORDER BY id;
 SELECT ql3_settle('prune', 'a', 'A', tok(1), 41, 'resolved'), ql3_settle('prune', 'f', 'A', tok(1), 1, 'resolved');
+SELECT FROM extend_backoffs();
 -- It survives detach, and a kind that is not attached is pruned as well.
 UPDATE jobs SET status = 'done' WHERE id IN ('a', 'f');
 SELECT ql3_settle('prune', 'a', 'B', tok(2), 42, 'resolved');

@@ -3,7 +3,7 @@
 SELECT FROM topic_with_jobs('renew');
 \set VERBOSITY sqlstate
 SELECT FROM ql3_attach_source('renew', 'lost');
-SELECT FROM list('a', 'b', 'c');
+SELECT FROM list('a', 'b');
 CREATE FUNCTION expiry(target text) RETURNS timestamptz LANGUAGE sql VOLATILE
 AS $$ SELECT expires_at FROM ql3.run_recovery_controls WHERE kind = 'renew' AND id = target $$;
 
@@ -49,6 +49,7 @@ SELECT expiry('b') = :'held';
 SELECT ql3_settle('renew', 'b', 'A', tok(4), 2, 'retry', '5 min'), ql3_renew('renew', 'b', 'A', tok(4), 2);
 
 -- A page of renewals: one answer per position, one expiry for the page.
+SELECT FROM list('c');
 SELECT id FROM ql3_claim('A', 1, '30 s', tok(5));
 SELECT FROM list('d', 'e');
 SELECT count(*) FROM ql3_claim('A', 2, '30 s', tok(6));
@@ -81,5 +82,5 @@ SELECT result FROM ql3_renew_page('A', tok(7), '{short,short}', '{b,a}', '{1,1}'
 SELECT FROM ql3_detach_source('short');
 -- NULL: no such end.
 SELECT FROM ql3_attach_source('open', 'lost', max_hold => NULL);
-SELECT id FROM ql3_claim('A', 1, '1 s', tok(8), '{open}');
+SELECT id FROM ql3_claim('A', 1, '1 min', tok(8), '{open}');
 SELECT ql3_renew('open', 'a', 'A', tok(8), 1, '5 min');

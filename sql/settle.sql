@@ -67,9 +67,12 @@ SELECT id, state, owner FROM control WHERE id = 'd';
 SELECT id, version, failure_count FROM ql3_claim('A', 1, '5 min', tok(6));
 SELECT clock_timestamp() AS before \gset
 SELECT ql3_settle('settle', 'd', 'A', tok(6), 2, 'resolved');
-SELECT count(*) FROM ql3_claim('A', 1, '5 min', tok(7));
-SELECT state, next_claim_at - :'before' BETWEEN '1.6 s' AND '5 s' FROM ql3.run_recovery_controls
+SELECT state, next_claim_at BETWEEN :'before'::timestamptz + '1.6 s' AND clock_timestamp() + '2.4 s' FROM ql3.run_recovery_controls
 WHERE kind = 'settle' AND id = 'd';
+BEGIN;
+SELECT FROM extend_backoffs();
+SELECT count(*) FROM ql3_claim('A', 1, '5 min', tok(7));
+ROLLBACK;
 SELECT FROM pass_time('d');
 SELECT id, version, failure_count FROM ql3_claim('A', 1, '5 min', tok(7));
 SELECT ql3_settle('settle', 'd', 'A', tok(7), 3, 'manual');

@@ -51,6 +51,11 @@ BEGIN
   WHILE until >= clock_timestamp() LOOP PERFORM pg_sleep(0.02); END LOOP;
 END $$;
 
+-- The first default backoff lasts about a second. This extends those of the topic's kind, so that none ends by itself.
+CREATE FUNCTION extend_backoffs() RETURNS void LANGUAGE sql AS $$
+UPDATE ql3.run_recovery_controls SET next_claim_at = next_claim_at + interval '4 min', due_at = due_at + interval '4 min'
+ WHERE 't_' || kind = current_schema() AND next_claim_at < now() + interval '1 min' $$;
+
 -- The first column of what a statement answers, or its SQLSTATE.
 CREATE FUNCTION code(q text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE r text;
