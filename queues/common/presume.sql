@@ -37,11 +37,22 @@ RETURNS boolean LANGUAGE sql STABLE AS $$
 SELECT presumed_at IS NOT NULL AND (forfeited OR presumed_on = pg_postmaster_start_time())
 $$;
 
--- A transition calls this first if its verdict rests on a presumption. The row locks order it with
+-- A killed container can have thousands of jobs. Once one was requeued, the presumption is as final as
+-- an exit for the others, provided that the worker that the verdict names is their only holder.
+CREATE OR REPLACE FUNCTION ql3_home.presumption_is_final(judged_id text, named text)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM FROM ql3_home.incarnations WHERE id = named AND presumption_used AND ended_at IS NULL FOR UPDATE;
+  IF FOUND AND ql3_home.attempt_holders(judged_id, named) = ARRAY[named] THEN
+    RETURN set_config('ql3_cache.presumed', ARRAY[named]::text, true) IS NOT NULL;
+  END IF;
+  RETURN false;
+END $$;
+
+-- A transition calls this first if its verdict rests on any other presumption. The row locks order it with
 -- a renewal: either the wrapper is back and the job stays, or the wrapper will learn of the requeue.
-DROP FUNCTION IF EXISTS ql3_home.presumption_holds(text, text, timestamptz);
 CREATE OR REPLACE FUNCTION ql3_home.presumption_holds(
-  judged_id text, judged_run text, judged_lost_at timestamptz, named text)
+  judged_id text, judged_run text, judged_lost_at timestamptz)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   attempt record;
@@ -50,13 +61,6 @@ DECLARE
   worker record;
   blockers integer[] := '{}';
 BEGIN
-  -- A killed container can have thousands of jobs. Once one was requeued, the presumption is as final as
-  -- an exit for the others, provided that the worker that the verdict names is their only holder.
-  PERFORM FROM ql3_home.incarnations WHERE id = named AND presumption_used AND ended_at IS NULL FOR UPDATE;
-  IF FOUND AND ql3_home.attempt_holders(judged_id, named) = ARRAY[named] THEN
-    RETURN set_config('ql3_cache.presumed', ARRAY[named]::text, true) IS NOT NULL;
-  END IF;
-
   attempt := ql3_home.stop_attempt(judged_id, judged_run, judged_lost_at);
   IF attempt.holder_state IS DISTINCT FROM 'presumed' THEN
     RETURN false;
@@ -93,16 +97,9 @@ END $$;
 -- The transition calls this once it has changed the job.
 CREATE OR REPLACE FUNCTION ql3_home.presumption_used() RETURNS void
 LANGUAGE plpgsql AS $$
-DECLARE
-  worker text;
 BEGIN
-  -- Only a worker's first job needs the UPDATE, which costs far more than this even without a row.
-  FOREACH worker IN ARRAY current_setting('ql3_cache.presumed')::text[] LOOP
-    PERFORM FROM ql3_home.incarnations WHERE id = worker AND NOT presumption_used;
-    IF FOUND THEN
-      UPDATE ql3_home.incarnations SET forfeited = true, presumption_used = true WHERE id = worker;
-    END IF;
-  END LOOP;
+  UPDATE ql3_home.incarnations SET forfeited = true, presumption_used = true
+   WHERE id = ANY (current_setting('ql3_cache.presumed')::text[]) AND NOT presumption_used;
 END $$;
 
 -- The source's column incarnation_silence, for a job whose state is 'lapsed' or 'presumed'.

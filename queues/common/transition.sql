@@ -5,7 +5,7 @@ CREATE OR REPLACE FUNCTION ql3_home.requeue(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
 RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  is_presumed constant boolean := evidence ->> 'ended' = 'presumed';
+  is_revocable boolean := false;  -- the verdict rests on a presumption that no requeue has used yet
   has_outbox constant boolean := ql3_home.settings() ? 'outbox';
   attempt record;
   event_key jsonb;
@@ -18,8 +18,11 @@ BEGIN
   IF verdict IN ('running', 'unknown') THEN
     RETURN false;
   END IF;
-  IF is_presumed THEN
-    IF NOT ql3_home.presumption_holds(judged_id, judged_run, judged_lost_at, evidence ->> 'incarnation') THEN
+  IF evidence ->> 'ended' = 'presumed' THEN
+    is_revocable := NOT ql3_home.presumption_is_final(judged_id, evidence ->> 'incarnation');
+  END IF;
+  IF is_revocable THEN
+    IF NOT ql3_home.presumption_holds(judged_id, judged_run, judged_lost_at) THEN
       RETURN false;
     END IF;
   END IF;
@@ -69,7 +72,7 @@ BEGIN
   END IF;
 
   -- 5. A wrapper that was presumed dead must now kill its worker.
-  IF is_presumed THEN
+  IF is_revocable THEN
     PERFORM ql3_home.presumption_used();
   END IF;
 
