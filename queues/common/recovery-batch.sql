@@ -6,6 +6,7 @@ CREATE OR REPLACE FUNCTION ql3_home.death_evidence(
 RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   dead record;
+  stop record;
   its_name text;
   evidence jsonb;
   summary text;
@@ -44,6 +45,14 @@ BEGIN
       evidence := evidence || jsonb_build_object('presumption', summary);
       summary := format('worker %s %s', its_name, summary);
   END CASE;
+  -- The other jobs of a stopped worker have not killed it, so the screens count no death for them.
+  SELECT array_remove(array_agg(DISTINCT job_id), NULL) AS jobs, min(job_id) FILTER (WHERE automatic) AS overran
+    INTO stop FROM ql3_home.stops WHERE incarnation = worker AND accepted_at IS NOT NULL;
+  IF stop.jobs IS NOT NULL AND state = 'exited' THEN
+    evidence := evidence || jsonb_build_object('stopped_for', stop.jobs);
+    summary := concat(summary, '; ql3 had stopped it',
+                      coalesce(', because job ' || stop.overran || ' ran longer than --max-runtime', ' for job ' || stop.jobs[1]));
+  END IF;
   IF silence -> 'shutdown' = 'true' THEN
     evidence := evidence || '{"shutdown": true}';
     summary := summary || '; it was shut down by SIGTERM or SIGINT';

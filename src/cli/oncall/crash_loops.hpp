@@ -7,7 +7,8 @@ namespace ql3::cli::oncall {
 
 // A query on @history@ for kind, id, deaths, last_death and shutdowns in the last day. It reads
 // only recent history, so its cost does not grow. A requeue by an operator is not a death, nor are
-// a job's first 20 shutdowns, and ql3 watch can conclude one attempt several times.
+// a job's first 20 shutdowns or a stop for another job. ql3 watch can conclude one attempt several
+// times.
 inline constexpr const char* recent_deaths_template = R"sql(
   SELECT kind, id, pg_catalog.count(*) FILTER (WHERE is_death) AS deaths,
          pg_catalog.max(judged_at) FILTER (WHERE is_death) AS last_death,
@@ -21,6 +22,7 @@ inline constexpr const char* recent_deaths_template = R"sql(
                                  evidence
                             FROM @history@ LIMIT 10000) AS recent
                    WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
+                     AND (evidence -> 'stopped_for'::text ? id::text) IS NOT FALSE
                      AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
                    GROUP BY kind, id, run_id, lost_at) AS attempts) AS ends
    GROUP BY kind, id)sql";

@@ -26,6 +26,7 @@ std::string end_of_worker(const nlohmann::json& evidence) {
   if (ended == "expired") return "did not renew its lease";
   if (ended == "child_exited") return "lost the job's process";
   if (ended != "exited") return {};
+  if (evidence.contains("stopped_for")) return "was stopped by ql3";
   if (const auto signal = inspect::number_of(evidence, "signal"))
     return fmt::format("was killed by signal {}", *signal);
   const auto status = inspect::number_of(evidence, "exit_status");

@@ -67,6 +67,20 @@ def hung_job(site):
               [("app", hung, "it hangs")] * 2, "each request is audited once")
 
 
+@scenario(needs_slots, lambda _, mode: None if mode == "no_watcher" else "only the wrappers' evidence names a stop",
+          lambda source, _: "the test's worker exits at once on SIGTERM" if source.signs_once else None, ci=["river"], no_watcher=True)
+def bystander_is_not_blamed(site):
+    site.supervise()
+    for hung in "first", "second":
+        worker = site.hold(f"for_{hung}", hung, "other", options=PATIENT)
+        site.await_renewal(worker)
+        site.stop_worker(hung, "0s").wait(DEADLINE)
+        site.await_state("other", "waiting")
+        (site.folder / f"{hung}.finish").touch()
+    site.has(site.ql3("explain", site.kind, site.ids["other"], codes=None), f"stopped it for job {site.ids['second']}", "the history names the stop")
+    site.same(site.json("status")["crash_loops"], [], "the other job is not said to kill its workers")
+
+
 @scenario(needs_slots, lambda source, _: None if source.last_attempt else "the table stores no attempt limit",
           ci=["graphile_worker", "pg_boss", "river", "tasks"], no_watcher=True)
 def bystander_on_its_only_attempt(site):
