@@ -61,8 +61,8 @@ auto find_job_row(std::vector<TopRow>& rows, const oncall::Job& job) {
 void add_healthy_row(std::vector<TopRow>& rows, const oncall::Job& job) {
   auto row = find_job_row(rows, job);
   if (row == rows.end()) {
-    row = rows.insert(
-        row, {job.state, job.kind, job.id, {}, job.version, 0, {}, "worker " + job.worker.text()});
+    row =
+        rows.insert(row, {job.state, job.kind, job.id, {}, job.version, 0, {}, job.worker.brief()});
     row->is_healthy = true;
   }
   row->type = job.type;

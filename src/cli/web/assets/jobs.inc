@@ -36,7 +36,7 @@
           <a href="{{link}}">{{id}}</a> <small>{{type}}</small>
         </td>
         <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
-        <td>{{worker}}</td>
+        <td title="{{worker}}">{{brief_worker}}</td>
         <td>{{age}}</td>
         <td class="muted">{{#is_mirrored}}{{reason}} <small>(checked {{checked}})</small>{{/is_mirrored}}{{^is_mirrored}}its worker was alive at the last check{{/is_mirrored}}</td>
       </tr>

@@ -114,7 +114,6 @@ button.primary { border-color: var(--accent); background: var(--accent); color: 
   td { min-width: 0; padding: 0; border: 0; }
   td:nth-child(3), td:last-child { grid-column: 1 / -1; order: 1; }
   td:nth-child(2) { grid-area: 1 / 3; }
-  td:nth-child(3)::before { content: "worker "; color: var(--muted); }
   td:nth-child(even) { text-align: right; }
   .timeline small { display: block; }
   section .bar small { order: 1; width: 100%; }
