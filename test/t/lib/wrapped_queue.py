@@ -56,6 +56,11 @@ class WrappedQueue(QueueDatabase):
         self.execute(PROGRAM, "attach", "--preset", self.queue.replace("_", "-"), "--yes")
         return self.start([PROGRAM, "supervise"], self.address)
 
+    def set_up(self):
+        """The default setup, instead of a supervisor."""
+        self.db.rows("DROP EXTENSION ql3")
+        self.execute(PROGRAM, "setup", "--yes", "--lock-limit", "1min")
+
     def work(self, name, port, slots, *options):
         if self.queue == "pg_boss":
             options += ("--tag-url", "DATABASE_URL")
