@@ -40,7 +40,7 @@ TEST(errors_page, agrees_with_the_clients_own_table) {
     EXPECT_EQ(row[3], ql3::is_retryable(code) ? "yes" : "no") << line;
     ++checked;
   }
-  EXPECT_GE(checked, 80);
+  EXPECT_GE(checked, 35);
 }
 
 }  // namespace

@@ -94,10 +94,10 @@ TEST(Precedence, ManualPrintsTheTable) {
   }
   std::ostringstream page;
   page << std::ifstream(std::filesystem::path(__FILE__).parent_path() /
-                        "../../docs/5-extend/probes.md")
+                        "../../src/client/evidence/README.md")
               .rdbuf();
   EXPECT_NE(page.str().find(table + "\n"), std::string::npos)
-      << "docs/5-extend/probes.md must contain:\n"
+      << "src/client/evidence/README.md must contain:\n"
       << table;
 }
 

@@ -1,5 +1,5 @@
 // The order of precedence among all evidence about a worker. Each row can decide whether a job runs
-// twice. docs/5-extend/probes.md prints this table, and a unit test compares the two.
+// twice. README.md prints this table, and a unit test compares the two.
 #pragma once
 
 #include <span>
