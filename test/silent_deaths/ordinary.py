@@ -388,3 +388,26 @@ def preset_of_the_last_release(rig):
     rig.open(attacher=build_cli("7798164")).cast().vanish()
     rig.event()
     rig.expect_rerun("closed")
+
+
+# Release 1.6.0, whose wrappers make every call at each renewal
+
+@row()
+def witness_without_quiet_renewal(rig):
+    rig.open().peer_program = build_cli("1d5ed872")
+    rig.cast("locks").pause()
+    rig.event()
+    rig.expect_rerun("silent")
+
+
+@row()
+def victim_without_quiet_renewal(rig):
+    rig.open().cast(program=build_cli("1d5ed872")).vanish()
+    rig.event()
+    rig.expect_rerun("closed")
+
+
+@row()
+def mixed_renewals_at_connection_limit(rig):
+    rig.peer_program = build_cli("1d5ed872")
+    ROWS["connection_limit_45s"](rig)
