@@ -42,8 +42,7 @@ void ProgressLog::note_pass(const PassReport& report) {
   const bool has_failed = report.failed > 0;
   if (!has_passed_) {
     tell(listener_, Level::info,
-         has_failed ? "first check had errors; checks continue"
-                    : "first check complete; from now on, only changes are logged");
+         has_failed ? "first check had errors; checks continue" : "first check complete");
   } else if (is_failing_ && !has_failed) {
     tell(listener_, Level::info, "checks succeed again");
   }
