@@ -87,10 +87,11 @@ def schema_is_dropped(site):
     site.db.rows(drop)
     if site.kind == "tasks":
         site.has(site.ql3("setup", "--yes", codes=(1,)), "is damaged", "a setup that lacks the table's options fails")
-    site.db.rows("INSERT INTO ql3_watch_public.ql3_watch_reports VALUES (%s, 'w', now() + '1 hour', false, NULL, NULL, 0)", site.kind)
+    reports = site.db.value("SELECT oid::regclass::text FROM pg_class WHERE relname = 'ql3_watch_reports'")
+    site.db.rows(f"INSERT INTO {reports} VALUES (%s, 'w', now() + '1 hour', false, NULL, NULL, 0)", site.kind)
     site.set_up()
     site.ok(not by_wrappers(site), "a repair leaves the queue to a watcher that reports")
-    site.db.rows(f"{drop}; TRUNCATE ql3_watch_public.ql3_watch_reports")
+    site.db.rows(f"{drop}; TRUNCATE {reports}")
     site.set_up()
     site.stand_by()
     site.hold("victim", "lost").kill()

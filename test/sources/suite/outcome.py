@@ -72,7 +72,7 @@ class Outcome:
     def kept_promises(self):
         site, deaths = self.site, self.deaths()
         for jobs, lost_at, seconds in self.promises:
-            for job in jobs:
+            for job in sorted(site.ids.keys() & jobs):  # a scenario may have deleted one
                 is_back = site.ids[job] in deaths
                 if is_back or (site.state(job) == "running" and len(site.starts(job)) == 1 and self.is_supervised()):
                     took = ((deaths[site.ids[job]][1] if is_back else site.db.value("SELECT now()")) - lost_at).total_seconds()
