@@ -167,7 +167,7 @@ check-valgrind: pgroot ## some regression tests with the server under valgrind (
 check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind: check-%:
 	@test/run $*
 
-check-extended check-sources check-silent-deaths check-upgrades: export QL3_EXTENDED = 1
+check-extended check-sources check-silent-deaths check-upgrades check-coverage: export QL3_EXTENDED = 1
 
 QL3_SAMPLE ?= $(shell date -u +%Y%m%d)
 check-extended: deps-world pgroot tools releases ## all integration tests, with the random campaigns, older releases and today's sample of cells

@@ -78,7 +78,7 @@ def endless_shutdowns_are_deaths(site):
     site.same([site.state("long"), counts(site)], ["failed", (1, 20)], "the next is a death")
 
 
-@scenario(only("supervise", because="the test writes to the history, which ql3 watch keeps privately"), ci=["river"])
+@scenario(only("supervise", because="the test writes to the history, which ql3 watch keeps privately"), ci=["river"], extended=True)
 def endless_shutdowns_are_reported(site):
     site.supervise()
     deploy(site, "first")
@@ -123,7 +123,7 @@ def table_cannot_be_spared(site):
     site.has(site.attach("--spare-deploys"), "cannot give its jobs an attempt back", "attach says so")
 
 
-@scenario(ci=["procrastinate"])
+@scenario(ci=["procrastinate"], extended=True)
 def eviction(site):
     cluster = Cluster(site, "disk", "node", "spot")
     by_kubelet = [{"type": "DisruptionTarget", "status": "True", "reason": "TerminationByKubelet"}]

@@ -75,7 +75,7 @@ def is_detected(source, _):
     return "a table of the user's own is found only once it is attached" if source.kind == "tasks" else None
 
 
-@scenario(is_detected, needs_trigger, only("supervise", because="no supervisor runs yet"))
+@scenario(is_detected, needs_trigger, only("supervise", because="no supervisor runs yet"), extended=True)
 def before_the_first_attach(site):
     site.add("a", "b")
     site.same(failures(site), {"not_set_up"}, "doctor can read a queue that is not set up")
@@ -107,7 +107,7 @@ def waiting_findings(site):
     return [(each["level"], each["check"]) for each in findings if each["check"].startswith("waiting")]
 
 
-@scenario(needs_trigger, ci=["solid_queue"], no_watcher=True)
+@scenario(needs_trigger, ci=["solid_queue"], no_watcher=True, extended=True)
 def draining_backlog_of_deleted_jobs(site):
     """As with Solid Queue's preserve_finished_jobs = false, or Procrastinate's delete_jobs."""
     supervise(site)
@@ -155,7 +155,7 @@ def unwrapped_worker(site):
 
 
 @scenario(only("db_scheduler_no_trigger", "delayed_job_no_trigger", because="a finished job leaves a row or a record"),
-          ci=["delayed_job_no_trigger"])
+          ci=["delayed_job_no_trigger"], extended=True)
 def unwrapped_worker_of_deleted_jobs(site):
     supervise(site)
     site.hold("wrapped", "long")
@@ -166,7 +166,7 @@ def unwrapped_worker_of_deleted_jobs(site):
     site.same(failures(site), {"no_wrapper"}, "beside a wrapped worker, an idle one without a wrapper is remembered")
 
 
-@scenario(only("pg_boss", because="only its library replaces the tag and names the process"), ci=["pg_boss"])
+@scenario(only("pg_boss", because="only its library replaces the tag and names the process"), ci=["pg_boss"], extended=True)
 def library_replaces_the_tag(site):
     supervise(site)
     for job, host, level in ("far", "elsewhere", "fail"), ("near", None, "warn"):
@@ -219,7 +219,7 @@ def stuck_before_setup(site):
     site.has(site.ql3("explain", site.kind, site.ids["stuck"]), "was recovered", "explain remembers that")
 
 
-@scenario(lambda source, mode: "the test writes to the history, which ql3 watch keeps privately" if mode == "watch" else None, ci=["tasks"])
+@scenario(lambda source, mode: "the test writes to the history, which ql3 watch keeps privately" if mode == "watch" else None, ci=["tasks"], extended=True)
 def crash_loop_ends_with_its_job(site):
     """The history has two earlier deaths, because real ones would delay the job."""
     site.supervise(attach=WAITING if site.kind == "tasks" else ())

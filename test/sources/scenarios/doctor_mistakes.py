@@ -53,7 +53,7 @@ def worker_has_another_role(site):
     expect_correction(site, DATABASE_URL=url, QL3_DSN=url)
 
 
-@scenario(real_libraries)
+@scenario(real_libraries, extended=True)
 def pooler_hides_the_tag(site):
     start(site)
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -68,7 +68,7 @@ def pooler_hides_the_tag(site):
     pooler.end()
 
 
-@scenario(only("procrastinate", because="library_replaces_the_tag covers pg-boss, and test/t/doctor the others"))
+@scenario(only("procrastinate", because="library_replaces_the_tag covers pg-boss, and test/t/doctor the others"), extended=True)
 def url_replaces_the_tag(site):
     start(site)
     url = site.environment["DATABASE_URL"] + "?application_name=mailer"
@@ -78,7 +78,7 @@ def url_replaces_the_tag(site):
     expect_correction(site)
 
 
-@scenario(real_libraries)
+@scenario(real_libraries, extended=True)
 def preset_is_damaged_or_unwatched(site):
     start(site)
     run_short_job(site)

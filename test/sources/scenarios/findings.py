@@ -66,7 +66,7 @@ def taken_over_without_a_trigger(site):
     site.ok("runs_twice" not in checks(site, "fail"), "the finding ends with the earlier worker")
 
 
-@scenario(only("graphile_worker", "pg_boss", because="the other queues keep their timeout in the application"), ci=["pg_boss"])
+@scenario(only("graphile_worker", "pg_boss", because="the other queues keep their timeout in the application"), ci=["pg_boss"], extended=True)
 def timeout_is_near(site):
     site.supervise()
     site.hold("worker", "job")
@@ -121,7 +121,7 @@ def requeue_is_declined(site):
     decline_requeue(site)
 
 
-@scenario(*SENDS_VERDICTS)
+@scenario(*SENDS_VERDICTS, extended=True)
 def requeue_is_declined_under_control(site):
     with contextlib.closing(Site(site.server, site.source, "supervise", template="template1")) as control:
         dsn = site.outcome.control = control.environment["QL3_DSN"]
@@ -164,7 +164,7 @@ MOVE = {
 
 
 @scenario(lambda source, _: "its queues have partitions of their own, between which no job moves" if source.kind == "pg_boss" else None,
-          ci=["graphile_worker", "laravel", "river", "tasks"])
+          ci=["graphile_worker", "laravel", "river", "tasks"], extended=True)
 def named_queue_has_no_worker(site):
     site.supervise(attach=(*WAITING, "--queue-column", "name") if site.kind == "tasks" else ())
     site.hold("worker", "first")
@@ -181,7 +181,7 @@ def named_queue_has_no_worker(site):
     site.same(found, ["forgotten"], "a take in another queue hides no stall")
 
 
-@scenario(needs_trigger, only("tasks", because="the rules of witnesses do not depend on the source"), ci=["tasks"])
+@scenario(needs_trigger, only("tasks", because="the rules of witnesses do not depend on the source"), ci=["tasks"], extended=True)
 def each_worker_has_its_own_login(site):
     site.supervise()
     workers = []

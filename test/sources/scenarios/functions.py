@@ -36,7 +36,7 @@ def check_functions(site):
     site.same(errors, [], "plpgsql_check finds no error")
 
 
-@scenario(in_one_mode, lambda source, _: None if source.has_trigger else "the next scenario covers it", ci="all", no_watcher=True)
+@scenario(in_one_mode, lambda source, _: None if source.has_trigger else "the next scenario covers it", ci=["river"], no_watcher=True)
 def statements_with_a_trigger(site):
     check_functions(site)
 

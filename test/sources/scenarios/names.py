@@ -172,7 +172,7 @@ def change_of_form(site):
     site.same(site.db.value("SELECT to_regnamespace(%s)", f"ql3_queue_{site.kind}"), None, "ql3 detach removes everything")
 
 
-@scenario(TABLE, only("watch", because="the options are checked alike in both modes"))
+@scenario(TABLE, only("watch", because="the options are checked alike in both modes"), extended=True)
 def bad_options(site):
     table = ("--table", "tasks", "--running", "status = 'running'", "--requeue", "status = 'queued'")
     for options, cause in (
@@ -188,7 +188,7 @@ def bad_options(site):
 
 
 @scenario(only("oban_no_trigger", "river_no_trigger", "tasks_no_trigger", because="the test needs a finished job that keeps its name"),
-          ci=["tasks_no_trigger"])
+          ci=["tasks_no_trigger"], extended=True)
 def doctor_checks_the_name(site):
     def findings():
         return {each["check"]: each["fix"] for each in site.json("doctor", codes=(0, 1))["findings"] if each["level"] == "fail"}

@@ -37,7 +37,7 @@ def name_is_replaced(site):
     site.same((site.starts("lost"), site.starts("kept")), (["victim", "spare"], ["survivor"]), "only the dead worker's job runs again")
 
 
-@scenario(only("river", because="the test needs a real library that works in transaction mode"))
+@scenario(only("river", because="the test needs a real library that works in transaction mode"), extended=True)
 def remedy_is_named(site):
     site.supervise()
     worker = site.hold("worker", "job", host="elsewhere", **renaming_pooler(site))

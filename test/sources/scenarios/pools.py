@@ -132,7 +132,7 @@ def recycling_is_no_alarm(site):
     site.same((states, len(site.starts("long"))), ({("running",)}, 1), "the job stays alive")
 
 
-@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"))
+@scenario(only("tasks", "oban", because=FORKS + ", and a job that names no PID"), extended=True)
 def limit_of_pools_is_stated(site):
     site.supervise()
     pool = start_pool(site, 2)
@@ -175,7 +175,7 @@ def celery_child_with_pid(site):
     site.same((len(site.starts("kept")), pool.poll()), (1, None), "only the killed child's job is requeued, and the worker keeps running")
 
 
-@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"))
+@scenario(only("tasks", because="Celery's tasks keep their state in a table of the application"), extended=True)
 def celery_child_without_pid(site):
     site.supervise()
     pool = start_celery(site, "lost", "kept")

@@ -112,7 +112,7 @@ def launcher_records_the_result(site):
     site.db.rows("UPDATE tasks SET status = 'done' WHERE name = 'finished'")
 
 
-@scenario(needs_trigger, ci=["graphile_worker", "river", "tasks"])
+@scenario(needs_trigger, ci=["graphile_worker", "river", "tasks"], extended=True)
 def busy_worker_and_none(site):
     supervise(site)
     worker = site.hold("worker", "long")

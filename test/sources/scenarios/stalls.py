@@ -185,7 +185,7 @@ def row_is_never_fetched(site):
 
 
 @scenario(lambda source, _: None if source.has_trigger else "without a trigger, only the option makes ql3 note who serves a queue",
-          ci=["solid_queue"], timed=True)
+          ci=["solid_queue"], timed=True, extended=True)
 def doctor_suggests_the_option(site):
     supervise(site, limit="off")
     worker = stalled_worker(site, "stalled")

@@ -73,12 +73,12 @@ def command_line(site):
     recover(site, by_command)
 
 
-@scenario(in_procrastinate)
+@scenario(in_procrastinate, extended=True)
 def web_page(site):
     recover(site, by_page)
 
 
-@scenario(in_procrastinate)
+@scenario(in_procrastinate, extended=True)
 def max_runtime(site):
     (job,) = site.add("slow")
     limit = ("--max-runtime", "1s")
@@ -98,7 +98,7 @@ def max_runtime(site):
               [("app", job, "the job has overrun --max-runtime")], "the stop is audited")
 
 
-@scenario(in_procrastinate)
+@scenario(in_procrastinate, extended=True)
 def discarded(site):
     jobs = site.add("by command", "by page")
     site.attach("--on-death", "fail", "--install-only")

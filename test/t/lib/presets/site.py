@@ -142,12 +142,12 @@ def only(*queues, older=()):
 def run_cases(*cases, sampled=False):
     """Runs each case for every preset, or for those on the command line, in a fresh database.
 
-    `sampled` is for tests of what all presets share. CI then runs each case with two presets, which take turns.
+    `sampled` is for tests of what all presets share. CI then runs each case with one preset, and the presets take turns.
     """
     stage = start_stage()
     for case in selected(cases):
         tap.note(case.__name__)
-        queues = QUEUES[cases.index(case) % 3::3] if sampled and not (tap.EXTENDED or sys.argv[1:]) else QUEUES
+        queues = [QUEUES[cases.index(case) % len(QUEUES)]] if sampled and not (tap.EXTENDED or sys.argv[1:]) else QUEUES
         for queue, release in getattr(case, "releases", [(queue, queue.kind) for queue in queues]):
             if sys.argv[1:] and release not in sys.argv[1:]:
                 continue
