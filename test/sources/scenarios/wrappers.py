@@ -314,16 +314,18 @@ def scheduled_command(site):
     site.add("own")
     busy = run_as_witness("sh", "-c", 'psql -Xc "$0"; exit 3', "UPDATE tasks SET status = 'running' WHERE name = 'own'")
     site.same([busy.wait(DEADLINE), "staying" in busy.output()], [3, False], "nor after a failure in a job")
-    site.db.rows("DELETE FROM tasks WHERE id = %s", site.ids.pop("own"))
     stopped = run_as_witness("true")
     stopped.expect("staying")
     stopped.terminate()
     site.same([stopped.wait(DEADLINE), site.state("lost")], [0, "running"], "a stop signal ends the stay, and the status is the command's")
 
-    deadline = time.monotonic() + 90
+    deadline = time.monotonic() + DEADLINE
     while site.state("lost") == "running" and time.monotonic() < deadline:
         run_as_witness("sh", "-c", "exit 3").wait(DEADLINE)
     site.same(site.state("lost"), "waiting", "a run that is locked out recovers its predecessor")
+    # If another session ended it while it was running, the workers would seem to hand their jobs on.
+    site.await_state("own", "waiting")
+    site.db.rows("DELETE FROM tasks WHERE id = %s", site.ids.pop("own"))
     last = run_as_witness("true")
     site.same([last.wait(DEADLINE), "staying" in last.output()], [0, False], "the next one has no reason to stay")
 
