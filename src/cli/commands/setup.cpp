@@ -79,7 +79,7 @@ bool report_outcome(const SetupRequest& request, std::vector<SourceName> sources
         [&](const SourceName& each) { return each.kind == now.kind && !each.schema.empty(); }, now);
   }
   log_findings(findings::examine_schemas(reader));
-  const std::vector<presets::Queue> queues = reader.queues();
+  const inspect::QueueSnapshot queues = reader.queues();
   std::vector<presets::Queue> intact;
   bool is_complete = true;
   for (const SourceName& source : sources) {

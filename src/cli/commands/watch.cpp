@@ -236,11 +236,12 @@ FoundQueues find_queues(const WatchOptions& options) {
 // The events would otherwise be missed in silence.
 void require_outboxes(const WatchOptions& options, const std::vector<std::string>& kinds) {
   inspect::QueueReader reader(connection_to(options.setup.database));
+  const inspect::QueueSnapshot queues = reader.queues();
   for (const std::string& kind : kinds) {
-    const auto queue = std::ranges::find_if(reader.queues(), [&](const presets::Queue& each) {
+    const auto queue = std::ranges::find_if(queues, [&](const presets::Queue& each) {
       return each.installed_revision != 0 && each.settings.kind == kind;
     });
-    if (queue == reader.queues().end()) {
+    if (queue == queues.end()) {
       throw std::invalid_argument(fmt::format(
           "--on-recovery needs a preset or --table, and kind {} is a custom view; choose the other "
           "kinds with --kind",

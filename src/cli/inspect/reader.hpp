@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,6 +16,20 @@
 
 namespace ql3::cli::inspect {
 
+// The result of one detection. Its queues stay valid for as long as any copy of it exists.
+// Copies share them, because each queue holds the scripts of its preset.
+class QueueSnapshot {
+ public:
+  explicit QueueSnapshot(std::vector<presets::Queue> queues = {})
+      : queues_(std::make_shared<const std::vector<presets::Queue>>(std::move(queues))) {}
+
+  auto begin() const { return queues_->begin(); }
+  auto end() const { return queues_->end(); }
+
+ private:
+  std::shared_ptr<const std::vector<presets::Queue>> queues_;
+};
+
 // Every call throws StoreError. Thread rule: one thread at a time.
 class QueueReader {
  public:
@@ -23,7 +38,7 @@ class QueueReader {
   Connection& connection() { return connection_; }
 
   // The queues that are set up or could be. They are detected again after half a minute.
-  const std::vector<presets::Queue>& queues();
+  QueueSnapshot queues();
 
   // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
   bool has_table(const presets::Queue& queue, const std::string& suffix);
@@ -55,7 +70,7 @@ class QueueReader {
 
   std::string raised_result_;
   Connection connection_;
-  std::vector<presets::Queue> queues_;
+  QueueSnapshot queues_;
   std::map<std::string, std::string> obstacles_;  // by owner
   std::set<std::string> intact_kinds_;            // at their last check
   Clock::Time expires_;

@@ -76,9 +76,11 @@ void Deliverer::run() {
 
 // Returns false after an error. The results of deliveries are then kept for the next call.
 bool Deliverer::exchange_all(bool every_queue, Wanted wanted) {
+  inspect::QueueSnapshot detected;
   std::vector<const presets::Queue*> queues;
   try {
-    for (const presets::Queue& queue : reader_.queues()) {
+    detected = reader_.queues();
+    for (const presets::Queue& queue : detected) {
       const auto& kinds = options_.kinds;
       if (!queue.settings.has_outbox) continue;
       if (kinds.empty() || std::ranges::count(kinds, queue.settings.kind) > 0) {
