@@ -1,7 +1,7 @@
 -- Preset for graphile-worker (https://worker.graphile.org).
 -- Print its SQL with: ql3 attach --preset graphile-worker --dry-run
 --
--- Revision: 8
+-- Revision: 9
 -- Releases: graphile-worker 0.16 and later
 -- Schema: graphile_worker
 -- Table: _private_jobs

@@ -2,7 +2,7 @@
 --
 -- The form of the index's condition keeps pg-boss's own statements from choosing it.
 --
--- Revision: 8
+-- Revision: 9
 -- Releases: pg-boss 10, 11 and 12
 -- Schema: pgboss
 -- Table: job

@@ -1,7 +1,7 @@
 -- Preset for Procrastinate (https://procrastinate.readthedocs.io).
 -- Print its SQL with: ql3 attach --preset procrastinate --dry-run
 --
--- Revision: 8
+-- Revision: 9
 -- Releases: Procrastinate 3.4 and later
 -- Schema: public
 -- Table: procrastinate_jobs

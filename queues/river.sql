@@ -1,6 +1,6 @@
 -- Preset for River (https://riverqueue.com). Print its SQL with: ql3 attach --preset river --dry-run
 --
--- Revision: 8
+-- Revision: 9
 -- Releases: River 0.5 and later
 -- Schema: public
 -- Table: river_job

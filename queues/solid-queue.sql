@@ -1,7 +1,7 @@
 -- Preset for Solid Queue (https://github.com/rails/solid_queue).
 -- Print its SQL with: ql3 attach --preset solid-queue --dry-run
 --
--- Revision: 8
+-- Revision: 9
 -- Releases: Solid Queue 1.0 and later
 -- Schema: public
 -- Table: solid_queue_claimed_executions
