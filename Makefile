@@ -107,7 +107,6 @@ errors: ## write docs/6-reference/errors.md from the sources
 pages: pgroot errors ## update the generated references and the example output in docs/
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/docs --write
 	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/reference --write
-	@PATH='$(CURDIR)/build/pgroot/bin':"$$PATH" test/t/rendered --write
 
 format: deps-lint ## format the C++ sources with clang-format
 	@find src demo examples test -name '*.[ch]pp' -print0 | xargs -0 -n 16 -P $(JOBS) clang-format -i
