@@ -304,9 +304,9 @@ TEST_F(Pages, WhatOnlyOneHostCanTellIsLeftToItsSupervisor) {
   EXPECT_EQ(settled[0].next_owner, "here");
   EXPECT_EQ(settled[1].next_owner, "over-there");
   EXPECT_EQ(settled[1].delay, Milliseconds::zero());
-  // Nobody looks there: as rarely as for any other failure.
+  // An earlier failure must not cost the job its place on a busy host.
   EXPECT_EQ(settled[2].next_owner, "over-there");
-  EXPECT_EQ(settled[2].delay, std::nullopt);
+  EXPECT_EQ(settled[2].delay, Milliseconds::zero());
 }
 
 TEST_F(Pages, WhoOnlyHasTheNameOfAnotherHostDoesNotNameHimself) {

@@ -36,6 +36,14 @@ TEST(Candidate, TextThatIsNoUtf8StillMakesJson) {
   EXPECT_TRUE(nlohmann::json::accept(candidate_json(odd)));
 }
 
+TEST(Answer, NamesAHostOnlyAsNextOwner) {
+  EXPECT_EQ(parsed(R"({"verdict":"running","next_owner":"web1"})").host, "web1");
+  EXPECT_EQ(parsed(R"({"verdict":"unknown","next_owner":"web1"})").host, "web1");
+  EXPECT_EQ(parsed(R"({"verdict":"running","host":"web1"})").host, "");
+  EXPECT_EQ(parsed(R"({"verdict":"running","next_owner":null})").verdict, Verdict::running);
+  EXPECT_EQ(parsed(R"({"verdict":"not_running","next_owner":7})").verdict, Verdict::unknown);
+}
+
 TEST(Answer, ReadsEachVerdict) {
   EXPECT_EQ(parsed(R"({"verdict":"running"})").verdict, Verdict::running);
   const ProbeAnswer gone =

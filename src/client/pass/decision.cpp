@@ -8,6 +8,7 @@
 #include "client/base/text.hpp"
 #include "core/dispatch.hpp"
 #include "core/limits.hpp"
+#include "core/names.hpp"
 #include "core/next_owner.hpp"
 
 namespace ql3 {
@@ -36,6 +37,18 @@ void conclude(Decision& decision, std::string_view verdict, const std::string& e
   decision.conclude = true;
   decision.verdict = verdict;
   decision.evidence = evidence;
+}
+
+// Whatever this host could not tell says nothing against the job. Without a delay, the job keeps
+// its place in the backlog of a busy host.
+Decision hand_over(const ProbeAnswer& answer, const std::string& host) {
+  const bool has_text = !answer.reason.empty() && answer.reason != to_text(answer.why);
+  Decision decision;
+  decision.note =
+      decision_note(handover_note, has_text ? answer.reason : "the worker is on " + host);
+  decision.delay = Milliseconds::zero();
+  decision.next_owner = host;
+  return decision;
 }
 
 }  // namespace
@@ -107,8 +120,24 @@ Decision after_refusal(std::string_view why) {
   return decision;
 }
 
-std::string handed_over_note(const ProbeAnswer& answer) {
-  return decision_note(handover_note, answer.reason);
+void leave_to_host(Decision& decision, const ProbeAnswer& answer, const std::string& owner,
+                   int failure_count) {
+  if (answer.host.empty()) return;
+  const std::string host = is_owner(answer.host) ? answer.host : owner_name(answer.host);
+  const bool is_here = is_next_owner(host, owner);
+  // This supervisor has seen the worker, even if its owner does not begin with the host's name.
+  if (answer.verdict == Verdict::running) {
+    decision.next_owner = is_here ? host : owner.substr(0, owner.find(':'));
+  }
+  // A supervisor that named itself would never count its own doubt as a failure.
+  if (answer.verdict != Verdict::unknown || is_here) return;
+  if (!answer.watched) {
+    decision = hand_over(answer, host);
+    return;
+  }
+  // A survey shows the state of a watched job, and its failures only lengthen the delay.
+  decision.next_owner = host;
+  if (failure_count == 0) decision.delay = Milliseconds::zero();
 }
 
 Milliseconds again_after(Milliseconds lost_for, Milliseconds most) {

@@ -60,7 +60,8 @@ Decision after_refusal(std::string_view why);
 // longer than the last one; at least a second, and at most `most`.
 Milliseconds again_after(Milliseconds lost_for, Milliseconds most);
 
-// The note of a job that only the supervisor of another host can check.
-std::string handed_over_note(const ProbeAnswer& answer);
+// If the answer names the job's host, sets who checks the job next. `owner` is this supervisor.
+void leave_to_host(Decision& decision, const ProbeAnswer& answer, const std::string& owner,
+                   int failure_count);
 
 }  // namespace ql3

@@ -224,23 +224,10 @@ void Pass::decide_about(std::size_t at, const ProbeAnswer& answer) {
   if (answer.verdict == Verdict::running) {
     decision.delay = again_after(claimed.lost_for, options_.recheck);
   }
-  if (!answer.host.empty() && !decision.conclude && decision.how == disposition::retry) {
-    const std::string ours = options_.owner.substr(0, options_.owner.find(':'));
-    const std::string theirs = owner_name(answer.host);
-    if (answer.verdict == Verdict::running) {
-      decision.next_owner = ours;
-    } else if (theirs != ours) {  // who has only borrowed that name would ask himself for ever
-      decision.next_owner = theirs;
-      // A survey shows the state of a watched job, and its failures only lengthen the delay.
-      if (!answer.watched && answer.why == Why::provider_unavailable) {
-        decision.note = handed_over_note(answer);
-      }
-      // At once; but not when nobody there looked the last time.
-      if (claimed.failure_count == 0) decision.delay = Milliseconds::zero();
-    }
-  }
-  unchanged_[at] =
-      answer.watched && answer.verdict == Verdict::unknown && claimed.failure_count > 0;
+  leave_to_host(decision, answer, options_.owner, claimed.failure_count);
+  // Each job of a lost host is handed over every 10 s, which would flood the log.
+  unchanged_[at] = answer.verdict == Verdict::unknown &&
+                   (answer.watched ? claimed.failure_count > 0 : !decision.next_owner.empty());
   decided(at, to_text(answer.verdict), std::move(decision));
 }
 

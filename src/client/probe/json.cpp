@@ -86,11 +86,13 @@ Verdict verdict_of(const json& answer, bool of_dispatch) {
   throw Refused{fmt::format("the verdict \"{}\" is not known", clean_text(word, 40))};
 }
 
-Why why_of(const std::string& reason) {
+// A response that names the job's host needs no code, because that name explains it.
+Why why_of(const std::string& reason, bool names_host = false) {
   for (const Why why :
        {Why::provider_unavailable, Why::identity_unverifiable, Why::conflicting_evidence}) {
     if (reason == to_text(why)) return why;
   }
+  if (names_host) return Why::provider_unavailable;
   throw Refused{
       "the verdict unknown needs the reason provider_unavailable, "
       "identity_unverifiable or conflicting_evidence"};
@@ -100,6 +102,13 @@ std::string reason_of(const json& answer) {
   const auto said = answer.find("reason");
   if (said == answer.end() || said->is_null()) return {};
   if (!said->is_string()) throw Refused{"the reason is not a string"};
+  return said->get<std::string>();
+}
+
+std::string next_owner_of(const json& answer) {
+  const auto said = answer.find("next_owner");
+  if (said == answer.end() || said->is_null()) return {};
+  if (!said->is_string()) throw Refused{"next_owner is not a string"};
   return said->get<std::string>();
 }
 
@@ -155,7 +164,10 @@ ProbeAnswer parse_answer(std::string_view text, const TargetOf& target_of) {
     ProbeAnswer parsed;
     parsed.verdict = verdict_of(answer, target.kind == dispatch_kind);
     parsed.reason = reason_of(answer);
-    if (parsed.verdict == Verdict::unknown) parsed.why = why_of(parsed.reason);
+    parsed.host = next_owner_of(answer);
+    if (parsed.verdict == Verdict::unknown) {
+      parsed.why = why_of(parsed.reason, !parsed.host.empty());
+    }
     parsed.evidence = evidence_of(answer);
     return parsed;
   } catch (const Refused& refused) {
