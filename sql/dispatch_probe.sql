@@ -36,6 +36,21 @@ SELECT conclude('missing', 'failed'), conclude_page('unclear', 'unknown'), settl
 SELECT conclude(item, 'failed') FROM unnest('{cancelled,silent,slow probe}'::text[]) AS item;
 TABLE shown;
 
+-- No time limit applies to a program that ql3 dispatch left running. Only an operator can record its failure.
+DELETE FROM run_recovery_controls WHERE run_id = 'probe';
+DELETE FROM dispatches WHERE request_uid = 'probe';
+SELECT report(item, NULL), ql3_dispatch_settle('probe', item, 'w', tok(1), 'interrupted', './pay still runs as process 7')
+  FROM unnest('{paid,unclear,unpaid,unreachable}'::text[]) AS item;
+SELECT count(*) FROM claim_after('1 day');
+SELECT conclude('paid', 'failed'), conclude_page('unclear', 'unknown'), conclude_page('unpaid', 'failed'), settle('unreachable', 'unknown');
+SELECT item, state, failure_count FROM shown;
+-- It is checked once in each observe_after.
+SELECT count(*) FROM claim_after('1 min');
+SELECT count(*) FROM claim_after('3 min');
+SELECT conclude('paid', 'succeeded'), conclude('unclear', 'not_sent'), conclude('unpaid', 'failed');
+SELECT ql3_dispatch_override(id::uuid, 'claimed', 'failed', 'the program has ended') FROM held WHERE item = 'unpaid';
+SELECT item, state, failure_count FROM shown;
+
 DELETE FROM run_recovery_controls WHERE run_id = 'probe';
 DELETE FROM judgements WHERE run_id = 'probe';
 DELETE FROM dispatches WHERE request_uid = 'probe';

@@ -5,6 +5,7 @@ CREATE TABLE oracle.attempt (
   released boolean NOT NULL DEFAULT false, contradicted boolean NOT NULL DEFAULT false, overdue boolean NOT NULL DEFAULT false,
   interrupted boolean NOT NULL DEFAULT false, earlier boolean NOT NULL DEFAULT false,  -- earlier: claimed before a promotion
   awaited boolean NOT NULL DEFAULT false,  -- its caller's first report was less than observe_after ago
+  left_running boolean NOT NULL DEFAULT false,  -- ql3 dispatch ended before its program
   acknowledged text, w text, j text, o text);
 CREATE TABLE oracle.halts (halt text);
 
@@ -121,12 +122,20 @@ BEGIN
   RETURN 'recorded';
 END $$;
 
+CREATE FUNCTION oracle.leave_running(it text, wr text, t uuid) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE answer text := oracle.settle(it, wr, t, 'interrupted', NULL);
+BEGIN
+  UPDATE oracle.attempt SET left_running = true WHERE item = it AND token = t AND answer = 'recorded';
+  RETURN answer;
+END $$;
+
 CREATE FUNCTION oracle.judge(a_n bigint, word text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE a oracle.attempt;
 BEGIN
   SELECT * INTO a FROM oracle.attempt WHERE n = a_n;
   IF oracle.state(a) <> 'claimed' OR NOT a.overdue OR (word = 'not_sent' AND num_nonnulls(a.permit, a.w) > 0) THEN RETURN 'stale'; END IF;
   IF a.awaited AND word <> 'succeeded' THEN RETURN 'stale'; END IF;
+  IF a.left_running AND word <> 'succeeded' THEN RETURN 'stale'; END IF;
   IF word = 'not_sent' AND a.earlier THEN RETURN 'stale'; END IF;
   UPDATE oracle.attempt SET j = word, released = word = 'not_sent' WHERE n = a_n;
   RETURN 'concluded';

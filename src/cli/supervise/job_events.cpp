@@ -109,6 +109,12 @@ std::string describe_job_event(const TargetReport& report, const JobFacts& facts
       return fmt::format("parked {} until an operator releases it{}", job, probe_reason(report));
     case TargetEnd::stale:
       if (facts.fate == JobFate::waiting) return job + " waits for another job that died with it";
+      if (report.kind == dispatch_kind) {
+        return fmt::format(
+            "did not record the outcome of {}, because its action may still take effect or the "
+            "attempt has changed: {}",
+            job, report.note);
+      }
       return fmt::format("discarded an outdated check of {}: {}", job, report.note);
     case TargetEnd::fenced: return fmt::format("lost the claim on {}: {}", job, report.note);
     case TargetEnd::given_back:

@@ -11,6 +11,10 @@ bool is_interrupted(const attempt_row& row) {
 
 bool may_still_run(const attempt_row& row) { return is_interrupted(row) && row.observe_at > clock_now(); }
 
+bool is_left_running(const attempt_row& row) {
+  return is_interrupted(row) && was_left_running(row.detail.value_or(""));
+}
+
 std::optional<instant> awaited_check(const attempt_row& row, instant clock) {
   if (row.facts.writer != fact(outcome::unknown) || row.is_tombstone) return std::nullopt;
   instant const due = is_interrupted(row) ? row.observe_at : later(row.observe_at, row.observe_after);

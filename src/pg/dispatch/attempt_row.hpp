@@ -41,6 +41,8 @@ struct attempt_row {
 // Its caller stored unknown as it was cancelled.
 bool is_interrupted(const attempt_row& row);
 bool may_still_run(const attempt_row& row);
+// ql3 dispatch was stopped before its program ended, and no time limit applies to that program.
+bool is_left_running(const attempt_row& row);
 // Its caller stored unknown less than observe_after before `clock`. Returns when that time ends.
 std::optional<instant> awaited_check(const attempt_row& row, instant clock);
 // Replaces the detail, but keeps the marks of an interrupted caller.

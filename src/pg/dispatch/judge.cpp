@@ -30,6 +30,14 @@ uuid_value parse_attempt_id(std::string_view id) {
   return uuid_of(call([&] { return DirectFunctionCall1(uuid_in, CStringGetDatum(text.data())); }));
 }
 
+// The time of the next check, if the action may still take effect.
+std::optional<instant> postponed_check(const attempt_row& row, instant claimed_at) {
+  // A deploy can stop ql3 dispatch during a payroll run, which then pays hours later.
+  if (is_left_running(row)) return later(clock_now(), row.observe_after);
+  // A payment provider can complete a charge after the caller's timeout, and shows nothing until then.
+  return awaited_check(row, claimed_at);
+}
+
 }  // namespace
 
 void bring_back_attempts() {
@@ -49,7 +57,7 @@ void bring_back_attempts() {
 
 std::optional<instant> pending_dispatch_check(std::string_view attempt_id, instant claimed_at) {
   std::optional<attempt_row> const row = attempt_by_id(parse_attempt_id(attempt_id));
-  return row ? awaited_check(*row, claimed_at) : std::nullopt;
+  return row ? postponed_check(*row, claimed_at) : std::nullopt;
 }
 
 dispatch_judgement judge_dispatch(std::string_view attempt_id, std::string_view verdict,
@@ -62,8 +70,7 @@ dispatch_judgement judge_dispatch(std::string_view attempt_id, std::string_view 
   result.is_applied = step_of_item("ql3_conclude", *name, [&] {
     std::optional<attempt_row> row = attempt_by_id(attempt);
     if (!row || state_of(row->facts) != dispatch_state::claimed) return false;
-    // A payment provider can complete a charge after the caller's timeout, and shows nothing until then.
-    if (value != outcome::succeeded) result.postponed_until = awaited_check(*row, claimed_at);
+    if (value != outcome::succeeded) result.postponed_until = postponed_check(*row, claimed_at);
     if (result.postponed_until) return false;
     live_lineage const live = read_live_lineage();
     row->facts.own_lineage = live.row && *live.row == row->lineage;

@@ -21,7 +21,7 @@ struct dispatch_judgement {
 dispatch_judgement judge_dispatch(std::string_view attempt_id, std::string_view verdict,
                                   const std::optional<std::string_view>& evidence, instant claimed_at);
 
-// The attempt's check_at, if its caller stored unknown and `claimed_at` is earlier.
+// When to check the attempt again, if a probe that began at `claimed_at` can record only a success.
 std::optional<instant> pending_dispatch_check(std::string_view attempt_id, instant claimed_at);
 
 }  // namespace ql3::pg

@@ -46,7 +46,10 @@ void say_claimed(explanation& to, const attempt& of, long_text& text) {
   bool const overdue = row.observe_at <= to.clock();
   if (row.facts.writer) {
     text << "the outcome is unknown: " << row.writer << " made the call but could not determine the result";
-    if (std::optional<instant> const due = awaited_check(row, to.clock())) {
+    if (is_left_running(row)) {
+      text << ". Its program was left running, so a probe can record only a success. Make sure that the program has "
+              "ended, and then check the external system";
+    } else if (std::optional<instant> const due = awaited_check(row, to.clock())) {
       text << ". The external system may still act, so check it after ";
       text.time(*due) << " ";
       text.from_now(*due, to.clock());
