@@ -5,6 +5,7 @@
 #include "core/next_owner.hpp"
 #include "pg/recovery/cursors.hpp"
 #include "pg/recovery/history.hpp"
+#include "pg/recovery/overdue_attempts.hpp"
 #include "pg/server/memory.hpp"
 #include "pg/session/session.hpp"
 #include "pg/table/key_range.hpp"
@@ -126,13 +127,21 @@ void claim_page::fill() {
   per_source<bool> unswept(readers_.size(), true);
 
   for (int at = 0; at < kinds; ++at) take_named(at);
+  // A share for the built-in kind would make most claims read every other source twice.
+  int sharing = kinds;
+  for (int at = 0; at < kinds && sharing > 1; ++at) {
+    if (readers_[at].from().kind != dispatch_kind || may_have_overdue_attempts()) continue;
+    take_due(at, share(missing(), kinds));  // resolves the control rows of attempts that have ended
+    more[at] = unswept[at] = false;
+    --sharing;
+  }
   // First an equal part for every kind; then what the others left over is shared by those that have more.
   for (int round = 0; round < share_rounds && missing() > 0; ++round) {
     int left = static_cast<int>(std::count(more.begin(), more.end(), true));
     for (int step = 0; step < kinds && missing() > 0; ++step) {
       int const at = rotated(start, step, kinds);
       if (!more[at]) continue;
-      int const part = round == 0 ? std::max(1, request_.page_size / kinds) : share(missing(), left--);
+      int const part = round == 0 ? std::max(1, request_.page_size / sharing) : share(missing(), left--);
       more[at] = take_share(at, std::min(part, missing()), unswept[at]);
     }
   }
