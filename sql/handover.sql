@@ -12,7 +12,8 @@ CREATE PROCEDURE visit(pause interval, owner text, verdict text, note text = NUL
 DECLARE held record;
 BEGIN
   UPDATE judgements SET judged_at = judged_at - pause WHERE kind = 'handover';
-  UPDATE run_recovery_controls SET next_claim_at = next_claim_at - pause, due_at = due_at - pause WHERE kind = 'handover';
+  UPDATE run_recovery_controls SET next_claim_at = next_claim_at - pause, due_at = due_at - pause WHERE (kind, state) = ('handover', 'retry');
+  UPDATE recovery_pages SET claimed_at = claimed_at - pause WHERE kinds = '{handover}';
   SELECT * INTO STRICT held FROM ql3_claim(owner, 16, '5 min', kinds => '{handover}');
   COMMIT;
   PERFORM ql3_settle_page(owner::varchar, held.token, '{handover}', ARRAY[held.id], ARRAY[held.version], ARRAY[verdict], '{0}', ARRAY[note], '{busy}');
@@ -67,15 +68,53 @@ CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed ov
 CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed over');
 TABLE shown;
 
--- A repeated handover keeps the job's place in its host's backlog, and reserves it for that host again.
+-- While its host claims, a repeated handover keeps the job's place in that host's backlog.
+CREATE VIEW minutes_ahead AS SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE (kind, id) = ('handover', 'live');
 UPDATE jobs SET run_id = 'fifth';
+CALL visit('10 min', 'idle:1', 'unknown');
 CALL visit('1 min', 'idle:1', 'unknown');
+TABLE minutes_ahead;
+-- The host takes another job, and holds it for two minutes.
+UPDATE run_recovery_controls SET next_claim_at = now() + '1 min', due_at = now() + '1 min' WHERE kind = 'handover';
+SELECT FROM list('slow');
+SELECT token, version FROM ql3_claim('busy:1', 1, '5 min', kinds => '{handover}') \gset
 CALL visit('2 min', 'idle:1', 'unknown');
-SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE kind = 'handover';
+TABLE minutes_ahead;
+-- The job is reserved for that host again.
 SELECT count(*) FROM ql3_claim('idle:1', kinds => '{handover}');
-CALL visit('3 min', 'idle:1', 'unknown');
-SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE kind = 'handover';
+-- The host ends that batch, and is lost.
+DELETE FROM jobs WHERE id = 'slow';
+SELECT ql3_settle('handover', 'slow', 'busy:1', :'token', :version, 'resolved');
+CALL visit('11 s', 'idle:1', 'unknown');
+TABLE minutes_ahead;
+-- A recent batch counts although it has ended, but not that of a host with a longer name.
+UPDATE recovery_pages SET claimed_at = now() + '5 min', owner = 'busy2:1' WHERE (kinds, target_ids) = ('{handover}', '{slow}');
+CALL visit('11 s', 'idle:1', 'unknown');
+TABLE minutes_ahead;
+UPDATE recovery_pages SET owner = 'busy' WHERE owner = 'busy2:1';
+CALL visit('11 s', 'idle:1', 'unknown');
+SELECT minutes >= 3 FROM minutes_ahead AS m (minutes);
+-- No job keeps its place for more than five minutes.
+CALL visit('2 min', 'idle:1', 'unknown');
+TABLE minutes_ahead;
+
+-- A handover does not read the history of the job's earlier runs.
+DO $$ BEGIN
+  FOR run IN 1..100 LOOP
+    UPDATE jobs SET run_id = run;
+    CALL visit('0', 'busy:1', 'running');
+  END LOOP;
+END $$;
+UPDATE jobs SET run_id = 'last';
+CREATE VIEW history_reads AS SELECT idx_tup_fetch + seq_tup_read AS reads FROM pg_stat_xact_all_tables WHERE relid = 'judgements'::regclass;
+SELECT token, version FROM ql3_claim('idle:1', 1, '5 min', kinds => '{handover}') \gset
+BEGIN;
+TABLE history_reads \gset
+SELECT result FROM ql3_settle_page('idle:1', :'token', '{handover}', '{live}', ARRAY[:version], '{unknown}', '{0}', next_owners => '{busy}');
+SELECT reads - :reads < 50 FROM history_reads;
+COMMIT;
 
 SELECT rule, id FROM ql3_verify() WHERE kind = 'handover';
 DELETE FROM run_recovery_controls WHERE kind = 'handover';
 DELETE FROM judgements WHERE kind = 'handover';
+DELETE FROM recovery_pages WHERE kinds = '{handover}';

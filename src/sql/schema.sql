@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 4158db86a9521f2f
+-- Scripts: d51c734f9747a125
 
 CREATE SCHEMA ql3;
 
@@ -580,7 +580,7 @@ CREATE FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, ver
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_conclude';
 
-COMMENT ON FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, version bigint, verdict text, evidence jsonb) IS 'Calls the source''s transition for the claimed incident and ends the claim, in one transaction. Returns concluded, fenced, or stale if the incident has ended, the transition declined, or a verdict on a dispatch must wait for its check_at. If the transition raises an error, nothing changes.';
+COMMENT ON FUNCTION ql3.ql3_conclude(kind text, id text, owner text, token uuid, version bigint, verdict text, evidence jsonb) IS 'Calls the source''s transition for the claimed incident and ends the claim, in one transaction. Returns concluded, fenced, or stale if the incident has ended or the transition declined. For a dispatch, every verdict but succeeded is also stale before its check_at, or if ql3 dispatch left its program running. If the transition raises an error, nothing changes.';
 
 CREATE FUNCTION ql3.ql3_conclude_page(owner text, token uuid, kinds text[], ids text[], versions bigint[], verdicts text[], evidences jsonb[] DEFAULT NULL::jsonb[]) RETURNS SETOF ql3.target_result
     LANGUAGE c COST 10000 ROWS 16
@@ -2611,6 +2611,8 @@ CREATE INDEX judgements_target_idx ON ql3.judgements USING btree (id, kind, judg
 CREATE INDEX recovery_pages_claimed_at_idx ON ql3.recovery_pages USING btree (claimed_at);
 
 CREATE INDEX recovery_pages_forget_after_idx ON ql3.recovery_pages USING btree (forget_after);
+
+CREATE INDEX recovery_pages_host_idx ON ql3.recovery_pages USING btree (split_part(owner, ':'::text, 1), claimed_at);
 
 CREATE INDEX run_recovery_controls_due_idx ON ql3.run_recovery_controls USING btree (kind, due_at) WHERE (due_at IS NOT NULL);
 

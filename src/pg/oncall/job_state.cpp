@@ -52,8 +52,7 @@ bool needs_history(const locked_control& control) {
 }
 
 job_check check_from_history(const locked_control& control, instant clock) {
-  std::optional<recorded_check> const last = read_last_check(control);
-  std::optional<recorded_handover> const handover = read_unanswered_handover(control, last);
+  auto const [last, handover] = read_incident_history(control);
   job_check check;
   if (last) {
     check = check_from_note(last->note, last->at);

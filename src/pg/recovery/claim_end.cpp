@@ -6,6 +6,7 @@
 #include "pg/dispatch/judge.hpp"
 #include "pg/recovery/history.hpp"
 #include "pg/recovery/last_check.hpp"
+#include "pg/recovery/past_pages.hpp"
 #include "pg/session/session.hpp"
 
 namespace ql3::pg {
@@ -101,9 +102,10 @@ bool is_host_handover(const situation& now, const settle_request& how) {
 }
 
 // An idle supervisor hands a busy host's jobs over every 10 s. If each went to the end of that host's backlog, some
-// would never be reached. The jobs of a host that does not come lose their place.
-instant place_in_backlog(const situation& now) {
-  std::optional<recorded_handover> const first = read_unanswered_handover(*now.row, read_last_check(*now.row));
+// would never be reached. The jobs of a lost host get no such place, or they would keep the other hosts from their own.
+instant place_in_backlog(const situation& now, std::string_view host) {
+  if (!is_claiming(host, now.row->kind, now.clock)) return now.clock;
+  std::optional<recorded_handover> const first = read_incident_history(*now.row).unanswered;
   if (!first || now.clock >= later(first->since, handover_patience)) return now.clock;
   return std::min(first->since, now.clock);
 }
@@ -115,7 +117,7 @@ ending settled_as_retry(const situation& now, settle_request how, const unsigned
       now.row->kind == dispatch_kind ? pending_dispatch_check(now.row->id, now.row->observed_at) : std::nullopt;
   if (check_at && !how.delay) how.delay = delay_until(*check_at, now.clock);
   ending end = retried(now, how, request, word, !check_at && !is_handed_over(now, how));
-  if (how.delay == 0 && is_host_handover(now, how)) end.due_at = place_in_backlog(now);
+  if (how.delay == 0 && is_host_handover(now, how)) end.due_at = place_in_backlog(now, how.next_owner.value_or(""));
   return end;
 }
 

@@ -7,7 +7,6 @@ namespace ql3::pg {
 
 // The end of a claim in which the job was checked.
 struct recorded_check {
-  std::int64_t number;  // in the history
   std::string_view note;
   bool found_dead;
   instant at;
@@ -19,9 +18,11 @@ struct recorded_handover {
   std::string_view host;  // of the latest one
   instant since;
 };
-// The handovers that have followed the job's last check.
-std::optional<recorded_handover> read_unanswered_handover(const locked_control& job,
-                                                          const std::optional<recorded_check>& last);
+struct incident_history {
+  std::optional<recorded_check> last_check;
+  std::optional<recorded_handover> unanswered;  // the handovers that have followed that check
+};
+incident_history read_incident_history(const locked_control& job);
 
 // The evidence from which those two read.
 Datum handover_evidence(std::string_view host);
