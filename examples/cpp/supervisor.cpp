@@ -5,6 +5,7 @@
 //   supervisor CONNINFO NAME
 //   g++ -std=c++20 supervisor.cpp -o supervisor $(pkg-config --cflags --libs ql3)
 #include <cerrno>
+#include <climits>
 #include <csignal>
 #include <exception>
 #include <iostream>
@@ -45,8 +46,10 @@ class PidProbe final : public ql3::Probe {
               "the worker is on another host",
               {},
               host};
-    if (!source.at("pid").is_number_unsigned()) throw std::runtime_error("the job names no PID");
-    if (kill(source["pid"].get<pid_t>(), 0) != 0 && errno == ESRCH)
+    const auto& pid = source.at("pid");
+    if (!pid.is_number_unsigned() || pid == 0 || pid > INT_MAX)
+      throw std::runtime_error("the job names no PID");
+    if (kill(pid.get<pid_t>(), 0) != 0 && errno == ESRCH)
       return {ql3::Verdict::not_running, ql3::Why::none, "no such process", source.dump()};
     return {ql3::Verdict::running, ql3::Why::none, "the process exists", {}, host};
   }

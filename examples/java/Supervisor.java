@@ -62,7 +62,8 @@ public final class Supervisor {
 
   /** Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md). */
   private static String probe(String pid) throws IOException {
-    if (pid == null || !pid.matches("[1-9][0-9]*")) throw new IOException("the job names no PID");
+    if (pid == null || !pid.matches("[1-9][0-9]{0,9}") || Long.parseLong(pid) > Integer.MAX_VALUE)
+      throw new IOException("the job names no PID");
     if (ProcessHandle.of(Long.parseLong(pid)).isPresent()) return "running";
     // ProcessHandle reads /proc, which may hide the processes of other users. A signal finds those too.
     var kill = new ProcessBuilder("sh", "-c", "LC_ALL=C kill -0 " + pid).redirectErrorStream(true).start();

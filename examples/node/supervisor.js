@@ -10,7 +10,7 @@ const { Ql3 } = require('ql3-client');
 
 // Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md).
 async function probe({ pid }) {
-  if (!(pid > 0)) throw new Error('the job names no PID');
+  if (!Number.isInteger(pid) || pid <= 0) throw new Error('the job names no PID');
   try {
     process.kill(pid, 0);
   } catch (error) {

@@ -56,7 +56,7 @@ class Database:
 
 def probe(source):
     """Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md)."""
-    if not source["pid"] or source["pid"] < 0:
+    if type(source["pid"]) is not int or source["pid"] <= 0:
         raise LookupError("the job names no PID")
     try:
         os.getpgid(source["pid"])

@@ -62,11 +62,11 @@ func ask[T any](db *pgxpool.Pool, to pgx.RowToFunc[T], statement string, values 
 
 // Replace this probe with your own. It is right only for workers in this PID namespace (docs/5-extend/probes.md).
 func probe(source []byte) (string, error) {
-	var worker struct{ PID int }
+	var worker struct{ PID int32 }
 	if err := json.Unmarshal(source, &worker); err != nil || worker.PID <= 0 {
 		return "", errors.New("the job names no PID")
 	}
-	if errors.Is(syscall.Kill(worker.PID, 0), syscall.ESRCH) {
+	if errors.Is(syscall.Kill(int(worker.PID), 0), syscall.ESRCH) {
 		return "not_running", nil
 	}
 	return "running", nil

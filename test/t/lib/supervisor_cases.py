@@ -15,7 +15,7 @@ OWNER = f"{HOST}:alpha"
 class SupervisorCases:
     def supervises(self):
         for case in (self.judges, self.is_fenced, self.loses_replies, self.transition_fails, self.failed_job_goes_last, self.row_is_busy,
-                     self.job_is_elsewhere, self.host_is_missing, self.call_is_refused,
+                     self.job_is_elsewhere, self.host_is_missing, self.pid_is_mistyped, self.call_is_refused,
                      self.process_is_hidden, self.row_is_invalid, self.source_is_dropped, self.server_restarts):
             case()
 
@@ -146,6 +146,18 @@ class SupervisorCases:
             same(self.ask("SELECT state, reason ~ 'no column host' FROM ql3.ql3_jobs('job')"), [("unknown", True)],
                  f"a job whose host is missing because of {cause} is unknown")
             self.ask(f"ALTER VIEW lost_jobs RENAME {column} TO moved; ALTER VIEW lost_jobs RENAME moved TO host")
+
+    def pid_is_mistyped(self):
+        """Each job's ID is its PID, as JSON."""
+        values = ["null", "true", "0", f"-{GONE}", f"{GONE}.5", str(2**32 + GONE), f"[{GONE}]", "{}", '""', '"none"']
+        self.jobs(**dict.fromkeys(values))
+        attach = "SELECT ql3.ql3_detach_source('job'); SELECT ql3.ql3_attach_source('job', %s, 'job_lost'::regproc)"
+        self.ask("""CREATE VIEW mistyped AS SELECT id, run_id, status, created_at, lost_at, id::jsonb AS pid, host FROM lost_jobs;
+                    ALTER VIEW mistyped OWNER TO app""")
+        self.ask(attach, "mistyped")
+        self.run(self.supervisor, "alpha")
+        same(dict(self.ask("SELECT id, state FROM ql3.ql3_jobs('job')")), dict.fromkeys(values, "unknown"), "a value that is no PID is unknown")
+        self.ask(attach + "; DROP VIEW mistyped", "lost_jobs")
 
     def call_is_refused(self):
         self.jobs(a=GONE)

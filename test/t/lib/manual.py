@@ -1,0 +1,17 @@
+"""Scripts that the manual tells its reader to write."""
+from pathlib import Path
+
+from tap import ROOT
+
+
+def write_script(page, name, folder):
+    """Writes the page's script of that name, unchanged, and returns its path."""
+    path = Path(folder, name)
+    path.write_text(Path(ROOT, page).read_text().split(f"cat >{name} <<'END'\n")[1].split("\nEND\n")[0] + "\n")
+    path.chmod(0o755)
+    return path
+
+
+def start_of(pid):
+    """The column `started` of the manual's job probe."""
+    return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19])
