@@ -193,22 +193,6 @@ SELECT j.id::bigint,
  WHERE j.locked_at IS NOT NULL
 $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN QUERY SELECT ql3_id, (max_attempts - attempts)::integer, NULL::integer FROM ql3_queue.jobs WHERE id = ql3_id::bigint;
-END $$;
-
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  PERFORM FROM ql3_queue.jobs WHERE id = ql3_key::bigint AND attempts < max_attempts;
-  RETURN FOUND;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -241,9 +225,10 @@ BEGIN
     INTO job
     FROM ql3_queue.jobs WHERE id = judged_id::bigint;
   IF death.deaths > 1 THEN
-    -- Without the spread, the jobs of a dead worker would always restart together with the one that kills it.
+    -- Without the random factor, the jobs of a dead worker would always restart together with the one that kills it.
     job.run_at := greatest(now(), job.run_at) + greatest(exp(least(job.attempts, 10)), 10)
-                                                * (1 + 3 * random()) * interval '1 second';
+                                                * (1 + 3 * random()) * interval '1 second'
+                  + ql3_home.spread(judged_id, evidence, death, stop, job.max_attempts - job.attempts);
   END IF;
   IF death.failed THEN
     job.attempts := greatest(job.attempts, job.max_attempts);

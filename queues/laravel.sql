@@ -21,3 +21,8 @@
 -- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
 -- --presume-dead, raise it above your longest job.
+
+-- Section: install
+-- Laravel's retry_after (90 s) would take a job during the spread, and its death would not count.
+CREATE OR REPLACE FUNCTION ql3_home.spread_window() RETURNS interval
+LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;

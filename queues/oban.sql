@@ -31,22 +31,6 @@ SELECT CASE WHEN ql3_home.pid_in(name) IS NOT NULL THEN split_part(name, ':', 1)
             ELSE substr(name, strpos(name, '@') + 1) END
 $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN QUERY SELECT ql3_id, (max_attempts - attempt)::integer, NULL::integer FROM ql3_queue.jobs WHERE id = ql3_id::bigint;
-END $$;
-
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  PERFORM FROM ql3_queue.jobs WHERE id = ql3_key::bigint AND state IN ('available', 'retryable');
-  RETURN FOUND;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -96,7 +80,8 @@ BEGIN
       WHERE octet_length(channel) < 64;
   ELSE
     exponent := round(job.attempt * 20.0 / greatest(job.max_attempts, 20));
-    ql3_retry_at := utc_now + (15 + 2 ^ exponent) * (1 + random() / 10) * interval '1 second';
+    ql3_retry_at := utc_now + (15 + 2 ^ exponent) * (1 + random() / 10) * interval '1 second'
+                    + ql3_home.spread(judged_id, evidence, death, stop, job.max_attempts - job.attempt);
     UPDATE ql3_queue.jobs SET state = 'retryable', scheduled_at = ql3_retry_at WHERE id = job.id;
   END IF;
   RETURN CASE WHEN death.failed THEN 'failed'

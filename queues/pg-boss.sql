@@ -251,26 +251,6 @@ BEGIN
   RETURN job;
 END $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN QUERY SELECT ql3_id || '/' || name, (retry_limit - retry_count)::integer, NULL::integer
-                 FROM ql3_queue.jobs AS j
-                WHERE id = ql3_id::uuid AND j.state = 'active' AND num_nonnulls(j.started_on) > 0
-                ORDER BY name LIMIT 1;
-END $$;
-
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  PERFORM FROM ql3_queue.jobs AS j
-    WHERE name = substr(ql3_key, 38) COLLATE "default" AND id = left(ql3_key, 36)::uuid AND j.state = 'retry';
-  RETURN FOUND;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -311,7 +291,7 @@ DECLARE
   retry_at timestamptz := now();
   fate text;
 BEGIN
-  SELECT id::uuid, name::text, retry_count::integer, retry_backoff::boolean, retry_delay::integer,
+  SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean, retry_delay::integer,
          retry_delay_max::integer, heartbeat_on::timestamptz, keep_until::timestamptz, start_after::timestamptz
     INTO job
     FROM ql3_queue.jobs
@@ -321,6 +301,9 @@ BEGIN
     retry_at := now() + least(backoff, job.retry_delay_max) * interval '1 second';
   ELSIF death.deaths > 1 THEN
     retry_at := now() + job.retry_delay * interval '1 second';
+  END IF;
+  IF death.deaths > 1 THEN
+    retry_at := retry_at + ql3_home.spread(judged_id, evidence, death, stop, job.retry_limit - job.retry_count);
   END IF;
 
   IF NOT death.failed THEN

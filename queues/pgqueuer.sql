@@ -30,6 +30,14 @@
 -- on_failure="hold". Schedules are not covered.
 
 -- Section: install
+-- pgqueuer takes a dead worker's job over after 30 s. That death would not count, so no delay may last as long.
+CREATE OR REPLACE FUNCTION ql3_home.spread_window() RETURNS interval
+LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.crash_delay(deaths integer) RETURNS interval LANGUAGE sql IMMUTABLE AS $$
+SELECT least(5 * 2 ^ least(deaths, 10), 15) * interval '1 second'
+$$;
+
 -- pgqueuer reads a job's status and its statistics from the log. Both tables may have a prefix.
 CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$

@@ -149,18 +149,6 @@ SELECT j.id::bigint,
  WHERE j.status = 'doing'
 $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE sql STABLE AS $$ SELECT ql3_id, NULL::integer, NULL::integer $$;
-
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  PERFORM FROM ql3_queue.jobs WHERE id = ql3_key::bigint AND status = 'todo';
-  RETURN FOUND;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -203,7 +191,8 @@ BEGIN
     FROM ql3_queue.jobs WHERE id = judged_id::bigint;
   must_fail := death.failed;
   IF death.deaths > 1 THEN
-    retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second';
+    retry_at := now() + least(10 * 2 ^ least(death.deaths - 2, 9), 3600) * interval '1 second'
+                + ql3_home.spread(judged_id, evidence, death, stop, NULL);
   END IF;
 
   -- Sent at commit. A failed job releases its lock, so workers are woken in that case too.

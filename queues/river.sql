@@ -30,22 +30,6 @@ SELECT CASE WHEN ql3_home.pid_in(name) IS NOT NULL THEN split_part(name, ':', 1)
             THEN split_part(name, '_', 1) END
 $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN QUERY SELECT ql3_id, (max_attempts - attempt)::integer, NULL::integer FROM ql3_queue.jobs WHERE id = ql3_id::bigint;
-END $$;
-
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  PERFORM FROM ql3_queue.jobs WHERE id = ql3_key::bigint AND finalized_at IS NULL;
-  RETURN FOUND;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)
@@ -71,7 +55,7 @@ DECLARE
   channel constant text := (parse_ident('ql3_queue.river_job'))[1] || '.river_insert';
   job record;
 BEGIN
-  SELECT id::bigint, queue::text, state::text, attempt::integer, scheduled_at::timestamptz,
+  SELECT id::bigint, queue::text, state::text, attempt::integer, max_attempts::integer, scheduled_at::timestamptz,
          finalized_at::timestamptz, errors::jsonb[], metadata::jsonb
     INTO job
     FROM ql3_queue.jobs WHERE id = judged_id::bigint;
@@ -106,7 +90,8 @@ BEGIN
   ELSE
     job.state := 'retryable';
     job.scheduled_at := now() + least(cardinality(job.errors), 300) ^ 4
-                                * (0.9 + 0.2 * random()) * interval '1 second';
+                                * (0.9 + 0.2 * random()) * interval '1 second'
+                        + ql3_home.spread(judged_id, evidence, death, stop, job.max_attempts - job.attempt);
   END IF;
 
   UPDATE ql3_queue.jobs

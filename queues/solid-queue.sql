@@ -233,9 +233,6 @@ BEGIN
   RETURN job;
 END $$;
 
--- There is no turn_facts, so no job waits for another. Solid Queue's supervisor fails the claims of a
--- dead process, and would fail the waiting jobs with them.
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)

@@ -28,12 +28,3 @@ BEGIN
   UPDATE ql3_home.records SET row_xmin = ql3_home.row_xmin(job_id, keys)
    WHERE id = job_id::ql3_queue.id_type AND NOT has_failed;
 END $$;
-
--- The row is as the requeue has left it.
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN (SELECT row_xmin = ql3_home.row_xmin(ql3_key, keys) FROM ql3_home.records
-           WHERE id = ql3_key::ql3_queue.id_type) IS TRUE;
-END $$;

@@ -1,7 +1,14 @@
 -- The running jobs of --table with --worker, and what stops.sql and source.sql ask about them.
 
-CREATE OR REPLACE FUNCTION ql3_home.is_delayed(deaths integer, requeued_at timestamptz) RETURNS boolean
-LANGUAGE sql STABLE AS $$ SELECT deaths > 0 AND requeued_at + ql3_home.crash_delay(deaths) > statement_timestamp() $$;
+-- For delayed_jobs: the end of the crash delay of each running job with earlier deaths.
+CREATE OR REPLACE FUNCTION ql3_home.delay_ends() RETURNS TABLE (id text, deaths integer, due_at timestamptz)
+LANGUAGE sql STABLE AS $$
+SELECT a.id::text, a.deaths, ql3_home.delay_end(a.id::text, a.keys, a.deaths, a.requeued_at, i.incarnation)
+  FROM ql3_home.job_rows(true) AS j
+  JOIN ql3_home.tag_holders() AS i ON i.tag = ql3_home.tag_in(j.worker_name COLLATE "C")
+  JOIN ql3_home.records AS a ON a.id = j.id
+ WHERE a.deaths > 0
+$$;
 
 -- `wanted` is the argument of job_rows: true, or the ID of one job.
 -- stale: a taker that writes neither column has the job again. The worker that they name is dead.
@@ -55,8 +62,8 @@ SELECT j.id,
          WHEN s.is_dead AND NOT ql3_home.can_fail()
               AND (coalesce(a.deaths, 0) + 1 >= ql3_home.max_deaths() OR (SELECT ql3_home.has_stops()))
          THEN ql3_home.limit_doubt(i.incarnation, j.id::text, j.lost_at, coalesce(a.deaths, 0)) END) AS d (doubt)
- WHERE a.id IS NULL OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
-    OR NOT ql3_home.is_delayed(a.deaths, a.requeued_at)
+ WHERE a.id IS NULL OR a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
+    OR ql3_home.delay_end(a.id::text, a.keys, a.deaths, a.requeued_at, i.incarnation) <= statement_timestamp()
 $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.running_jobs(intact boolean)
@@ -94,8 +101,8 @@ DECLARE
   known record;
   its_lost_at timestamptz;
 BEGIN
-  SELECT deaths, ql3_home.is_delayed(deaths, requeued_at) AS is_delayed INTO known
-    FROM ql3_home.records WHERE id = job_id;
+  SELECT deaths, deaths > 0 AND ql3_home.delay_end(its_id, keys, deaths, requeued_at, worker) > statement_timestamp() AS is_delayed
+    INTO known FROM ql3_home.records WHERE id = job_id;
   IF known.is_delayed OR ql3_home.can_fail() THEN
     RETURN known.is_delayed IS NOT TRUE;
   END IF;

@@ -45,15 +45,6 @@ $$;
 CREATE OR REPLACE FUNCTION ql3_home.event_key(job_id text, job_key text) RETURNS jsonb
 LANGUAGE sql STABLE AS $$ SELECT jsonb_build_object('id', job_id) $$;
 
--- For turns.sql: a running job's key, the attempts that the queue allows after this one, and its process.
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE sql STABLE AS $$ SELECT NULL::text, NULL::integer, NULL::integer WHERE false $$;
-
--- Whether a job that is not running still waits for a worker.
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE sql STABLE AS $$ SELECT false $$;
-
 -- A library gets the statement of --then here. With --table, change_job runs it.
 CREATE OR REPLACE FUNCTION ql3_home.run_then(ql3_key text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
 

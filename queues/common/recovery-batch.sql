@@ -60,8 +60,7 @@ BEGIN
   RETURN evidence || jsonb_build_object('summary', format('%s; checked by %s', summary, recoverer));
 END $$;
 
--- Those of these jobs whose worker or process is dead, unless they wait for their turn.
--- The source's view would also work out for each
+-- Those of these jobs whose worker or process is dead. The source's view would also work out for each
 -- job what depends only on its worker. EXECUTE gives the IDs their type, so that an index applies.
 CREATE OR REPLACE FUNCTION ql3_home.dead_jobs(ids text[])
 RETURNS TABLE (id text, run_id text, lost_at timestamptz, worker text, state text, wait_status integer)
@@ -72,8 +71,6 @@ BEGIN
     SELECT id::text, run_id::text, lost_at, incarnation::text, incarnation_state, incarnation_status
       FROM ql3_home.running_jobs(ql3_home.intact_when_planned())
      WHERE incarnation_state IN ('exited', 'child_exited', 'expired', 'presumed') AND lost_at IS NOT NULL
-       AND CASE WHEN incarnation IN (SELECT ql3_home.with_turns())
-                THEN NOT ql3_home.place_in_line(id::text, incarnation) ? 'waits_for' ELSE true END
        AND id = ANY $jobs$ || format('(%L)', ids);
   PERFORM set_config('ql3_source.wanted_ids', '', true);
 END $$;

@@ -247,9 +247,9 @@ BEGIN
     FROM ql3_home.incarnations WHERE checked <> ARRAY[released_at, presumed_at, child_exited_at];
   step := ql3_home.advance_check(state.kind, me, news, state.is_open);
 
-  -- 3. While a death is open, the checks slow down from one in 2 s to one in 10 s. A renewal needs the
-  -- row of its wrapper, so these locks come last.
-  state.died_at := CASE WHEN news IS NULL THEN state.died_at ELSE clock_timestamp() END;
+  -- 3. While a death is open, the checks slow down from one in 2 s to one in 10 s. A recovery undoes that,
+  -- or the jobs of a spread would come back in groups. A renewal needs the row of its wrapper, so these locks come last.
+  state.died_at := CASE WHEN news IS NOT NULL OR step.reply -> 'recovered' > '0' THEN clock_timestamp() ELSE state.died_at END;
   pause := ql3_home.check_pause();
   UPDATE ql3_home.recovery
      SET is_open = step.is_open, died_at = state.died_at, error = NULL,

@@ -8,7 +8,7 @@ CREATE TABLE IF NOT EXISTS ql3_home.recovery (
   kind         text PRIMARY KEY,
   due_at       timestamptz NOT NULL DEFAULT now(),  -- of the next check, unless a worker dies first
   is_open      boolean NOT NULL DEFAULT true,       -- a running job may name a dead worker
-  died_at      timestamptz NOT NULL DEFAULT now(),  -- when a check last met a new death
+  died_at      timestamptz NOT NULL DEFAULT now(),  -- when a check last met a new death, or recovered a job
   turn_ends_at timestamptz,
   error        text                                 -- why the last check could not be made
 );

@@ -24,9 +24,7 @@ SELECT job.* FROM (SELECT NULL::text AS ql3_advice) AS none, LATERAL (
                         THEN '{"lost_candidate": true}'
                         ELSE '{}' END
                    || CASE WHEN incarnation IN (SELECT ql3_home.shut_down())
-                           THEN '{"shutdown": true}'::jsonb
-                           WHEN incarnation_state <> 'running' AND incarnation IN (SELECT ql3_home.with_turns())
-                           THEN ql3_home.place_in_line(id::text, incarnation) ELSE '{}' END, '{}')
+                           THEN '{"shutdown": true}'::jsonb ELSE '{}' END, '{}')
             END AS incarnation_silence
     FROM ql3_home.running_jobs(ql3_home.intact_when_planned())) AS job
  WHERE (SELECT ql3_home.intact(false));

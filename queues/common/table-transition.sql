@@ -7,16 +7,6 @@ SELECT CASE WHEN zone IS DISTINCT FROM 'UTC'
             THEN set_config('TimeZone', coalesce(zone, ql3_home.login_time_zone()), true) END
 $$;
 
--- --fail-when tells only whether this attempt was the last, so only --max-deaths counts here.
-CREATE OR REPLACE FUNCTION ql3_home.turn_facts(ql3_id text)
-RETURNS TABLE (job_key text, attempts_left integer, pid integer)
-LANGUAGE plpgsql STABLE ROWS 1 SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN QUERY SELECT ql3_id, NULL::integer, CASE WHEN ql3_home.names_pids() THEN ql3_home.job_pid(ql3_id, keys) END
-                 FROM ql3_home.find_attempt(ql3_id::ql3_queue.id_type) WHERE deaths > 0 LIMIT 1;
-END $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_attempt(
   judged_id text, judged_run text, judged_lost_at timestamptz, evidence jsonb, OUT job_key text,
   OUT is_last boolean, OUT is_new_job boolean, OUT may_be_spared boolean, OUT may_spare_deploy boolean)

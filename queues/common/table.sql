@@ -81,11 +81,6 @@ BEGIN
   END;
 END $$;
 
--- In a crash loop, a dead worker's job is listed only after this delay.
-CREATE OR REPLACE FUNCTION ql3_home.crash_delay(deaths integer) RETURNS interval LANGUAGE sql IMMUTABLE AS $$
-SELECT least(5 * 2 ^ least(deaths, 10), 3600) * interval '1 second'
-$$;
-
 CREATE OR REPLACE FUNCTION ql3_home.other_jobs_fate() RETURNS jsonb LANGUAGE sql STABLE AS $$
 SELECT jsonb_build_object('others_fail', ql3_home.settings() ->> 'on_death' = 'fail' OR NOT ql3_home.can_requeue(),
                           'others_lose_attempt', true)

@@ -1,5 +1,4 @@
--- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over,
--- or if the job must wait for its turn.
+-- Requeues or fails one attempt of a job. Returns false, and changes nothing, if that attempt is over.
 -- The adapter supplies lock_attempt and change_job.
 CREATE OR REPLACE FUNCTION ql3_home.requeue(
   judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
@@ -42,14 +41,6 @@ BEGIN
   END IF;
   IF stop IS NULL AND evidence -> 'shutdown' = 'true' THEN
     stop := CASE WHEN ql3_home.excuses_shutdown(attempt.job_key, attempt.is_new_job) THEN 'shutdown' END;
-  END IF;
-  -- A stop, a deploy and an operator's requeue never wait.
-  IF stop IS NULL AND (evidence ?| '{shutdown, operator}' OR attempt.is_last OR attempt.is_new_job) IS NOT TRUE THEN
-    IF NOT ql3_home.take_turn(judged_id, judged_run, judged_lost_at, attempt.job_key) THEN
-      unused := set_config('ql3_transition.outcome', 'waiting', true);  -- so the extension counts no failure
-      RAISE INFO 'job %: waiting', judged_id USING ERRCODE = 'QL001';
-      RETURN false;
-    END IF;
   END IF;
   IF stop = 'shutdown' THEN
     death := ql3_home.count_shutdown(attempt.job_key, attempt.is_last,

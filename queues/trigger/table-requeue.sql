@@ -67,12 +67,3 @@ BEGIN
     DELETE FROM ql3_home.records WHERE id = job_id::ql3_queue.id_type;
   END IF;
 END $$;
-
--- A requeue leaves a record without holders until a worker takes the job.
-CREATE OR REPLACE FUNCTION ql3_home.is_queued(ql3_key text) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-#variable_conflict use_column
-BEGIN
-  RETURN EXISTS (SELECT FROM ql3_home.records AS a, ql3_home.find_row(NULL::ql3_queue.jobs, ql3_key, a.keys)
-                  WHERE a.id = ql3_key::ql3_queue.id_type AND a.holders IS NULL AND a.deaths > 0);
-END $$;

@@ -18,6 +18,23 @@ SELECT ql3_home.id_of(j.*), ql3_home.key_values(j.*), NULL, NULL, ql3_home.attac
    AND NOT EXISTS (SELECT FROM ql3_home.records AS a WHERE a.id = ql3_home.id_of(j.*))
 $$;
 
+-- The end of the crash delay, given the job's record. A restarted delayed_job worker takes its job back. A new
+-- offset after each such death would keep the job from ever failing, so only its first taker's death has one.
+CREATE OR REPLACE FUNCTION ql3_home.due_at(id text, keys text[], deaths integer, taken_at timestamptz, taker text, holder text)
+RETURNS timestamptz LANGUAGE sql STABLE AS $$
+SELECT ql3_home.delay_end(id, keys, deaths, taken_at, CASE WHEN holder = taker THEN holder END)
+$$;
+
+-- For delayed_jobs: that time for each running job with earlier deaths.
+CREATE OR REPLACE FUNCTION ql3_home.delay_ends() RETURNS TABLE (id text, deaths integer, due_at timestamptz)
+LANGUAGE sql STABLE AS $$
+SELECT a.id::text, a.deaths,
+       ql3_home.due_at(a.id::text, a.keys, a.deaths, a.taken_at, a.taker, a.holders[ql3_home.deciding_holder(a.holders, a.written_at)])
+  FROM ql3_home.records AS a
+ WHERE a.deaths > 0 AND a.holders IS NOT NULL
+   AND (SELECT ql3_home.is_running(j.*) FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys))
+$$;
+
 -- A record counts only if the trigger saw the row's last version: a disabled trigger, or
 -- session_replication_role = replica, hides a takeover. CASE and OFFSET keep the planner from
 -- starting at the job table, and from repeating the doubt for each use.
@@ -79,7 +96,7 @@ SELECT a.id,
          THEN ql3_home.limit_doubt(h.holder, a.id::text, a.taken_at, a.deaths) END
                     OFFSET 0) AS d (doubt)
  WHERE a.deaths = 0 OR d.doubt IS NOT NULL OR s.is_dead IS NOT TRUE
-    OR a.taken_at + ql3_home.crash_delay(a.deaths) <= statement_timestamp()
+    OR ql3_home.due_at(a.id::text, a.keys, a.deaths, a.taken_at, a.taker, h.holder) <= statement_timestamp()
 $$;
 
 -- One pass over the records needs no index that workers would pay for. A job nearly always has one holder.
@@ -126,7 +143,7 @@ BEGIN
     SELECT FROM ql3_home.records AS a
      WHERE a.id = job_id
        AND (NOT ql3_home.can_fail() AND ql3_home.limit_doubt(worker, a.id::text, a.taken_at, a.deaths) IS NOT NULL
-            OR a.deaths > 0 AND a.taken_at + ql3_home.crash_delay(a.deaths) > statement_timestamp()));
+            OR a.deaths > 0 AND ql3_home.due_at(a.id::text, a.keys, a.deaths, a.taken_at, a.taker, worker) > statement_timestamp()));
 END $$;
 
 -- A recurring task keeps its key. A run that has ended by itself since a stop resets the count.

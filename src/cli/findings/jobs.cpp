@@ -68,6 +68,7 @@ bool awaits_watcher(const JobGroup& group, const JobExamination& given) {
          (state.ends_with("exited") || state == "expired" || state == "presumed");
 }
 
+// Only a preset of revision 8 makes jobs wait for each other.
 // The wrappers take up to 10 s to notice the end of a turn. Their errors have their own finding.
 bool awaits_turn(const JobGroup& group, const JobExamination& given) {
   const Silence& silence = group.worker.facts.silence;
@@ -87,7 +88,7 @@ Finding turn_finding(const JobGroup& group, const std::string& kind) {
                   ahead.empty()
                       ? "the next check"
                       : fmt::format("job {}, which died with {}", ahead, is_one ? "it" : "them")),
-      "none is needed: before their last attempt, a dead worker's jobs run one at a time");
+      "upgrade the preset, after which no job waits for another");
   finding.kind = kind;
   finding.id = group.id;
   finding.host = group.worker.host;
