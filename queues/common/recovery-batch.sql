@@ -114,8 +114,9 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   results jsonb;
 BEGIN
-  -- A notice to a wrapper that has exited meanwhile would end the session, and undo the batch.
-  PERFORM set_config('ql3_cache.reported', 'on', true);
+  -- A notice to a wrapper that has exited meanwhile would end the session, and undo the batch. That includes
+  -- the notices of the application's triggers.
+  PERFORM set_config('ql3_cache.reported', 'never', true), set_config('client_min_messages', 'error', true);
   EXECUTE format('SELECT jsonb_agg(r) FROM %s.ql3_watch_apply($1, $2, $3) AS r', registry)
      INTO results USING job_kind, verdicts, 'ql3_home.requeue'::text;
   WITH outcomes AS MATERIALIZED (

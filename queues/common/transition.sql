@@ -72,13 +72,18 @@ BEGIN
   IF fate IN ('failed', 'cancelled') THEN
     -- "ql3 explain" reads this. The queue's own rules can end a job that its deaths would not.
     INSERT INTO ql3_home.deaths VALUES (attempt.job_key, 0, true, now())
-        ON CONFLICT (job_id) DO UPDATE SET failed = true;
+        ON CONFLICT (job_id) DO UPDATE SET failed = true, died_at = excluded.died_at;
+  ELSIF death.failed THEN
+    -- An operator has requeued a job at its limit, in a table without --fail. Only its count restarts.
+    UPDATE ql3_home.deaths SET failed = false, deaths = 0, shutdowns = 0 WHERE job_id = attempt.job_key;
   END IF;
   IF fate IN ('failed', 'cancelled')
      OR current_setting('ql3_cache.stops', true) IS DISTINCT FROM 'none' THEN
     PERFORM ql3_home.note_outcome(judged_id, judged_run, judged_lost_at, fate IN ('requeued', 'delayed'));
   END IF;
-  IF fate <> 'requeued' THEN
+  IF current_setting('ql3_cache.reported', true) = 'never' THEN
+    RETURN true;  -- to a wrapper's check; see apply_verdicts
+  ELSIF fate <> 'requeued' THEN
     RAISE INFO 'job %: %', judged_id, fate USING ERRCODE = 'QL001';
   ELSIF current_setting('ql3_cache.reported', true) IS DISTINCT FROM 'on' THEN
     PERFORM set_config('ql3_cache.reported', 'on', true);

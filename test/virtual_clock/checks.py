@@ -322,3 +322,13 @@ def trigger_uses_the_owners_path(world, grants, status):
           with_stranger(world, grants), with_trigger(world, "UPDATE ON jobs", "INSERT INTO log DEFAULT VALUES")):
         victim.exit()
     assert world.status(1) == status, "a requeue searches a schema unless another role can create objects there"
+
+
+@case(*ALONE)
+def check_sends_no_notice(world):
+    live, session = start(world), world.real_session()
+    world.rows("INSERT INTO jobs (id, attempts) VALUES (1, 99)")
+    Host.exit(start(world).take(1).take(2))
+    with with_trigger(world, "UPDATE ON jobs", "RAISE WARNING 'of the application'"):
+        world.rows(f"SELECT {HOME}_incarnation_recover(%s)", live.tag, through=session)
+    assert (world.status(1), world.status(2), session.connection.notices) == ("failed", "queued", []), "the result is its only message"

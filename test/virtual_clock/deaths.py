@@ -2,6 +2,7 @@
 
 import signal
 
+from database import HOME
 from simulation import case
 
 
@@ -86,3 +87,10 @@ def twenty_shutdowns_are_free(world):
 def end_after_a_signal_is_a_death(world, status, seconds):
     die(world, status, signalled_before=seconds)
     assert world.deaths(1) == 1, "a crash and a late end are no shutdowns"
+
+
+@case("--fail", "", "--max-deaths", "1")
+def requeue_at_the_limit_is_no_failure(world):
+    die(world)
+    world.transition(world.listed()[1], operator="app")
+    assert (world.status(1), world.rows(f"SELECT deaths, failed FROM {HOME}_deaths")) == ("queued", [(0, False)]), "only the count restarts"
