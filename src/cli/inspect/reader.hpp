@@ -2,8 +2,10 @@
 // what a source does not list, such as waiting jobs. The queries are in queues/inspect.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -40,6 +42,12 @@ class QueueReader {
   // The queues that are set up or could be. They are detected again after half a minute.
   QueueSnapshot queues();
 
+  // Makes the next call of queues() detect them.
+  void forget_queues() { queues_.reset(); }
+
+  // During `use`, the first call of queues() detects them, and all others return that snapshot.
+  void with_one_snapshot(const std::function<void()>& use);
+
   // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
   bool has_table(const presets::Queue& queue, const std::string& suffix);
 
@@ -70,7 +78,8 @@ class QueueReader {
 
   std::string raised_result_;
   Connection connection_;
-  QueueSnapshot queues_;
+  std::optional<QueueSnapshot> queues_;
+  bool keeps_snapshot_ = false;
   std::map<std::string, std::string> obstacles_;  // by owner
   std::set<std::string> intact_kinds_;            // at their last check
   Clock::Time expires_;

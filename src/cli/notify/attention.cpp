@@ -24,7 +24,7 @@ Attention::Attention(const std::optional<ConnectionOptions>& control,
 
 Causes Attention::read() {
   findings::Report report;
-  queue_.check_session();
+  queue_.refresh();
   try {
     report = examiner_.examine(control_ ? &*control_ : nullptr);
   } catch (const StoreError& error) {

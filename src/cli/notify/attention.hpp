@@ -38,7 +38,7 @@ class Attention {
   bool finish(std::chrono::steady_clock::time_point deadline);
 
   // What two checks in a row have agreed on, and the events.
-  const Causes& confirmed() const { return confirmed_; }
+  Causes confirmed() const { return confirmed_; }
 
  private:
   Causes read();

@@ -71,7 +71,7 @@ void Notifier::observe() {
   confirmed_.clear();
   for (Attention& database : databases_) {
     database.finish(deadline);
-    confirmed_.insert(database.confirmed().begin(), database.confirmed().end());
+    confirmed_.merge(database.confirmed());
   }
   for (const auto& [key, cause] : confirmed_) {
     if (!announced_.contains(key) && unsent_.size() < unsent_causes_max) unsent_[key] = cause;

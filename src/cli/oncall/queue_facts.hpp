@@ -36,6 +36,9 @@ class QueueFacts {
   // Lends the reader. After a failed connection, it repeats that error for some seconds.
   void read(const std::function<void(inspect::QueueReader&)>& use);
 
+  // See QueueReader::with_one_snapshot(). Other threads wait until `use` has returned.
+  void with_one_snapshot(const std::function<void()>& use);
+
   // Corrects the ages, adds the queue's own worker and heartbeat, and requires --force for a job
   // with a live holder. The jobs are of one kind.
   void add_to(std::span<Job> jobs);
@@ -54,8 +57,10 @@ class QueueFacts {
 
   // Frees the connection until the next call.
   void disconnect();
-  // Keeps a session that has ended while idle, as by idle_session_timeout, from failing a read.
-  void check_session();
+  // Call it before each page or pass, so that none reports what an earlier one has found. It
+  // forgets the queues, an outage, and a session that has ended while idle, as by
+  // idle_session_timeout.
+  void refresh();
 
  private:
   void add_deaths(std::span<Job> jobs);
@@ -66,7 +71,7 @@ class QueueFacts {
   std::recursive_mutex mutex_;
   inspect::QueueReader reader_;
   std::optional<StoreError> outage_;
-  Clock::Time outage_expires_;
+  Clock::Time outage_seen_;
 };
 
 // Names the database that the command was given. Call it at most once, before the command runs.

@@ -23,7 +23,7 @@ class DetachedKinds {
   // is missing there, or if `rejected` reports that it did not know one.
   bool refresh(const std::vector<std::string>& supervised, bool rejected);
 
-  const std::set<std::string>& kinds() const { return kinds_; }
+  std::set<std::string> kinds() const { return kinds_; }
 
  private:
   const std::function<std::set<std::string>()> read_attached_;

@@ -31,7 +31,7 @@ class ReportingPass {
 
   PassReport run(Presumptions& presumed) {
     PassReport pass;
-    queue_.check_session();
+    queue_.refresh();
     try {
       queue_.read([&](inspect::QueueReader& reader) {
         note_report(examiner_.examine(has_extension_ ? &reader.connection() : nullptr), pass);

@@ -150,6 +150,7 @@ TopSnapshot read_snapshot(Connection& connection) {
   seen.at = moment[0];
   seen.writable = moment.flag(1);
   seen.is_standby = moment.flag(2);
+  oncall::queue_facts()->refresh();
   stores::JobStores stores(connection);
   if (stores.control() != nullptr) add_control_rows(connection, seen);
   for (stores::SharedStore& store : stores.shared()) add_parked_rows(store, seen);

@@ -34,7 +34,6 @@ class Site {
   findings::Examiner examiner_;
   std::string database_ = "the queue's database";  // under ql3 watch
   std::mutex checks_mutex_;
-  std::vector<std::string> failed_checks_;
   std::chrono::steady_clock::time_point checks_expire_;
 };
 
