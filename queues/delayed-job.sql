@@ -21,6 +21,7 @@
 -- Type: substring(handler FROM '^--- !ruby/\w+:(\S+)'))
 -- Waiting: locked_at IS NULL AND failed_at IS NULL
 -- Due: run_at AT TIME ZONE 'UTC'
+-- Failed: failed_at IS NOT NULL
 -- Own-worker: locked_by::text, locked_at AT TIME ZONE 'UTC', NULL::timestamptz
 -- Deletes-finished: yes
 

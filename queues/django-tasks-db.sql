@@ -18,6 +18,7 @@
 -- Type: task_path
 -- Waiting: status = 'READY'
 -- Due: CASE WHEN run_after >= '9998-01-01' THEN enqueued_at ELSE greatest(run_after, enqueued_at) END
+-- Failed: status = 'FAILED'
 -- Own-worker: to_jsonb(j) #>> '{worker_ids, -1}', started_at::timestamptz, NULL::timestamptz
 
 -- Section: notes

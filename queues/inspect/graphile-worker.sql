@@ -49,3 +49,7 @@ SELECT id::text FROM ql3_queue.jobs
 CREATE VIEW ql3_inline.timeouts AS
 SELECT id::text, locked_at, interval '4 hours', CASE WHEN attempts > 1 AND last_error IS NULL THEN run_at END
   FROM ql3_queue.jobs WHERE locked_at IS NOT NULL;
+
+CREATE VIEW ql3_inline.failed AS
+SELECT id::text FROM ql3_queue.jobs
+ WHERE id = ANY (ql3_given.ids()::bigint[]) AND locked_at IS NULL AND attempts >= max_attempts;

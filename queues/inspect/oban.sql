@@ -37,3 +37,6 @@ SELECT id::text, attempted_at AT TIME ZONE 'UTC', NULL::interval, attempted_at A
  WHERE state = 'executing' AND attempt > 1 AND NOT coalesce(meta ? 'snoozed', false)
    AND attempted_at > scheduled_at + interval '5 minutes'
    AND (to_jsonb(errors) -> -1 ->> 'attempt') IS DISTINCT FROM (attempt - 1)::text;
+
+CREATE VIEW ql3_inline.failed AS
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND state = 'discarded';

@@ -45,3 +45,8 @@ LATERAL (SELECT id::text, started_on, coalesce(expire_seconds * interval '1 seco
                           ~ '^(job (timed out|heartbeat timeout|failed by timeout)|handler execution exceeded)'
                      THEN least(start_after, started_on) END
            FROM ql3_queue.jobs WHERE state = 'active' AND num_nonnulls(started_on) > 0) AS r;
+
+-- A key is ID/QUEUE.
+CREATE VIEW ql3_inline.failed AS
+SELECT job_key FROM unnest(ql3_given.ids()::text[]) AS job_key
+ WHERE (SELECT state = 'failed' FROM ql3_queue.jobs WHERE name = substr(job_key, 38) AND id = left(job_key, 36)::uuid);

@@ -35,3 +35,6 @@ SELECT id::text,
 
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status IN ('todo', 'doing');
+
+CREATE VIEW ql3_inline.failed AS
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status = 'failed';

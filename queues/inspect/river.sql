@@ -29,3 +29,6 @@ SELECT id::text, attempted_at, NULL::interval, (errors[cardinality(errors)] ->> 
   FROM ql3_queue.jobs
  WHERE state = 'running' AND errors[cardinality(errors)] ->> 'error' LIKE 'Stuck job rescued by%'
    AND errors[cardinality(errors)] ->> 'attempt' = (attempt - 1)::text;
+
+CREATE VIEW ql3_inline.failed AS
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND state = 'discarded';

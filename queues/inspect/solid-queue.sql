@@ -49,3 +49,6 @@ SELECT job_id::text FROM (
   UNION ALL SELECT job_id FROM ql3_queue.solid_queue_scheduled_executions
   UNION ALL SELECT job_id FROM ql3_queue.solid_queue_blocked_executions) AS executions
  WHERE job_id = ANY (ql3_given.ids()::bigint[]);
+
+CREATE VIEW ql3_inline.failed AS
+SELECT job_id::text FROM ql3_queue.solid_queue_failed_executions WHERE job_id = ANY (ql3_given.ids()::bigint[]);

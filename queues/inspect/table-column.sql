@@ -51,3 +51,16 @@ SELECT t.id, t.started_at, NULL::interval, t.started_at
           WHERE incarnation_state = 'running')
    AND NOT EXISTS (SELECT FROM ql3_home.records AS a
                     WHERE a.id::text COLLATE "C" = t.id AND a.requeued_at > t.earlier_start);
+
+-- A failure leaves a record without a row version. Pruning marks or deletes it after a later attempt.
+CREATE VIEW ql3_inline.failed AS
+SELECT id::text FROM ql3_home.records
+ WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND row_xmin IS NULL AND next_worker IS NULL
+EXCEPT
+SELECT id::text FROM ql3_home.job_rows(true);
+
+-- The row can show a short attempt that no check has seen. --fail itself may set the start too.
+CREATE VIEW ql3_inline.rerun AS
+SELECT a.id::text FROM ql3_home.records AS a, ql3_home.resting_row(a.id::text, a.keys)
+ WHERE a.id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND ql3_xmin <> a.xmin AND ql3_started > a.lost_at
+   AND (ql3_worker NOT IN ('', a.worker_name) OR ql3_started > a.requeued_at);

@@ -33,3 +33,9 @@ CREATE VIEW ql3_inline.live_holder AS
 SELECT a.id::text FROM ql3_home.records AS a, ql3_home.incarnation_states AS i
  WHERE a.id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND i.incarnation = ANY (a.holders)
    AND i.incarnation_state = 'running';
+
+-- A failure deletes the job's record, and the next take adds one, which pruning keeps for a day.
+CREATE VIEW ql3_inline.failed AS
+SELECT unnest(ql3_given.ids()::text[])
+EXCEPT
+SELECT id::text FROM ql3_home.records WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]);

@@ -67,7 +67,8 @@ END $$;
 
 -- For prune. Matching by ctid spares a record that was renewed meanwhile, and EXECUTE plans for today's
 -- table sizes. There is a subquery for each record, because a join could read the whole job table. The
--- record of a job that has overrun --max-runtime shows whether it has run normally since.
+-- record of a job that has overrun --max-runtime shows whether it has run normally since. That of a
+-- job that ql3 has failed shows its retry, for as long as "ql3 doctor" would report the failure.
 DROP FUNCTION IF EXISTS ql3_home.delete_finished();
 CREATE OR REPLACE FUNCTION ql3_home.delete_finished(most integer, OUT deleted bigint)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -81,6 +82,8 @@ BEGIN
                                    OR a.holders IS NULL AND a.taken_at > now() - interval '30 days'
                                    OR a.id::text IN (SELECT job_id FROM ql3_home.stops WHERE automatic))
                          FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys) LIMIT 1), true)
+         AND NOT EXISTS (SELECT FROM ql3_home.deaths AS d
+                          WHERE d.job_id = a.id::text COLLATE "C" AND d.failed AND d.died_at > now() - interval '1 day')
        LIMIT $1
     ), pruned AS (
       -- No record is locked before the search has ended.

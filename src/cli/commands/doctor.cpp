@@ -47,6 +47,8 @@ void print_diagnosis_json(const findings::Report& report, const std::string& dsn
                     {"text", statement_of(finding)},
                     {"reason_code", or_null(finding.reason_code)},
                     {"fix", or_null(finding.full_fix(dsn))}});
+    for (const oncall::GivenUpJob& job : finding.given_up)
+      list.back()["jobs"].push_back({{"id", job.id}, {"failed_at", job.failed_at}});
   }
   fmt::print("{}\n", json_text(Json{{"ok", !report.has_failure()},
                                     {"database", report.database},
@@ -94,6 +96,9 @@ void print_diagnosis_text(findings::Report report, const std::string& dsn, bool 
         fmt::format("{:<4}  {}{}", is_failure ? "FAIL" : name_of(finding.severity), subject,
                     printable(statement_of(finding)));
     fmt::print("{}\n", findings::with_fix(cause, printable_command(finding.full_fix(dsn))));
+    if (!is_verbose) continue;
+    for (const oncall::GivenUpJob& job : finding.given_up)
+      fmt::print("      {}  {}\n", job.failed_at, printable(job.id));
   }
   if (!assumptions.empty()) fmt::print("{}\n", assumptions);
 }
@@ -156,7 +161,8 @@ Run declare_doctor(CLI::App& app) {
   if (const char* const url = std::getenv("QL3_NOTIFY")) options->notify_url = url;
   add_dsn_option(app, options->database.dsn);
   app.add_flag("--json", options->database.json, "print the result as JSON");
-  app.add_flag("--verbose", options->is_verbose, "print a line for each worker, with its evidence");
+  app.add_flag("--verbose", options->is_verbose,
+               "list each worker with its evidence, and the jobs that ql3 gave up");
   add_max_wait(app, options->max_wait, "default 5min");
   add_max_age(app, options->max_age);
   app.add_flag("--test-notify", options->tests_notify, "also post a test message to QL3_NOTIFY");

@@ -3,18 +3,10 @@
 #include <algorithm>
 
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 
 namespace ql3::cli::findings {
 
 namespace {
-
-constexpr std::size_t given_up_read_max = 1'000;
-
-// The preset's own table is also there under the extension, whose history has no fate.
-constexpr const char* given_up_query = R"(
-SELECT job_id FROM @home@.@prefix@_deaths WHERE failed AND died_at > now() - interval '1 day'
- ORDER BY died_at DESC, job_id LIMIT {})";
 
 constexpr const char* week_fates_query = R"(
 SELECT count(*) FILTER (WHERE fate = 'requeued'), count(*) FILTER (WHERE fate = 'failed'),
@@ -24,38 +16,27 @@ SELECT count(*) FILTER (WHERE fate = 'requeued'), count(*) FILTER (WHERE fate = 
 
 }  // namespace
 
-std::vector<std::string> read_given_up(oncall::QueueFacts& facts, const presets::Queue& queue) {
-  std::vector<std::string> ids;
-  if (oncall::only_fails_jobs(queue)) return ids;
-  facts.read([&](inspect::QueueReader& reader) {
-    if (!reader.has_table(queue, "deaths")) return;
-    for (const nlohmann::json& row :
-         reader.rows(queue, fmt::format(given_up_query, given_up_read_max)))
-      ids.push_back(oncall::id_in_key(queue, inspect::text_of(row, "job_id")));
-  });
-  if (ids.empty()) return ids;
-  const auto retried = facts.unfinished(queue.settings.kind, ids).value_or(std::set<std::string>());
-  std::erase_if(ids, [&](const std::string& id) { return retried.contains(id); });
-  return ids;
+std::string given_up_text(std::span<const oncall::GivenUpJob> jobs) {
+  constexpr std::size_t named_max = 3;
+  std::vector<std::string> named;
+  for (const oncall::GivenUpJob& job : jobs.first(std::min(jobs.size(), named_max)))
+    named.push_back(fmt::format("{} at {}", job.id, job.failed_at));
+  return fmt::format("ql3 gave up job{} {}{}", jobs.size() > 1 ? "s" : "", fmt::join(named, ", "),
+                     jobs.size() > named_max ? " and others" : "");
 }
 
 std::vector<Finding> examine_given_up(const std::string& kind,
-                                      const std::vector<std::string>& ids) {
-  constexpr std::size_t named_max = 3;
-  if (ids.empty()) return {};
-  const auto named = std::span(ids).first(std::min(ids.size(), named_max));
-  const std::string text =
-      fmt::format("ql3 gave up job{} {}{}", ids.size() > 1 ? "s" : "", fmt::join(named, ", "),
-                  ids.size() > named_max ? " and others" : "");
-  // The subject tells --notify that there is a new one.
-  Finding finding = warning("given_up", text, {}).of(kind, ids.front());
-  finding.id = ids.front();
-  finding.count = std::ssize(ids);
+                                      std::vector<oncall::GivenUpJob> jobs) {
+  if (jobs.empty()) return {};
+  Finding finding = warning("given_up", given_up_text(jobs), {}).of(kind, jobs.front().id);
+  finding.id = jobs.front().id;
+  finding.count = std::ssize(jobs);
   finding.title = fmt::format("{}{} of kind {} failed in the last day",
-                              ids.size() == given_up_read_max ? "At least " : "",
+                              jobs.size() == oncall::given_up_jobs_max ? "At least " : "",
                               oncall::counted(finding.count, "job"), kind);
   finding.next = {{}, "explain", {kind, finding.id}};
   finding.is_event = true;
+  finding.given_up = std::move(jobs);
   return {finding};
 }
 

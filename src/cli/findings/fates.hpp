@@ -1,4 +1,4 @@
-// The jobs that ql3 has failed instead of requeueing them. No source lists them any more.
+// What has become of the jobs that ql3 has recovered.
 #pragma once
 
 #include "cli/findings/finding.hpp"
@@ -6,10 +6,11 @@
 
 namespace ql3::cli::findings {
 
-// The IDs of the last day, newest first, without jobs that were retried since. Throws StoreError.
-std::vector<std::string> read_given_up(oncall::QueueFacts& facts, const presets::Queue& queue);
+std::vector<Finding> examine_given_up(const std::string& kind,
+                                      std::vector<oncall::GivenUpJob> jobs);
 
-std::vector<Finding> examine_given_up(const std::string& kind, const std::vector<std::string>& ids);
+// Names the first few jobs, each with the time of its failure.
+std::string given_up_text(std::span<const oncall::GivenUpJob> jobs);
 
 // From the shared history. Throws StoreError.
 oncall::Fates read_fates(Connection& queue, const watch::SourceName& source);

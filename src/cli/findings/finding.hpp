@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/control/registration.hpp"
+#include "cli/oncall/given_up.hpp"
 #include "cli/oncall/overview.hpp"
 
 namespace ql3::cli::findings {
@@ -43,6 +44,7 @@ struct Finding {
   std::string reason_code = {};
   oncall::Seconds check_age = {};
   oncall::Seconds silent_for = {};  // since the last renewal of the jobs' wrappers
+  std::vector<oncall::GivenUpJob> given_up = {};
 
   // For a healthy worker: the text in two parts, so that a screen can state the second only once.
   std::string result = {};

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/control/registration.hpp"
+#include "cli/findings/fates.hpp"
 #include "cli/findings/setup.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
@@ -21,6 +22,18 @@ Attention::Attention(const std::optional<ConnectionOptions>& control,
       key_(name),
       name_(std::move(name)),
       kinds_(std::move(kinds)) {}
+
+// The retry of one job must not announce the others again, and its second failure is news.
+void Attention::add_new_failures(const findings::Finding& finding, Causes& causes) {
+  std::vector<oncall::GivenUpJob> jobs = finding.given_up;
+  const auto known = std::exchange(given_up_[finding.kind], std::set(jobs.begin(), jobs.end()));
+  std::erase_if(jobs, [&](const oncall::GivenUpJob& job) { return known.contains(job); });
+  if (jobs.empty()) return;
+  const std::string news = findings::given_up_text(jobs);
+  causes.try_emplace(
+      fmt::format("{}\n{}\n{}\n{}", key_, finding.kind, finding.check, news),
+      Cause{name_, finding.kind, finding.check, finding.heading() + ": " + news, true});
+}
 
 Causes Attention::read() {
   findings::Report report;
@@ -42,6 +55,10 @@ Causes Attention::read() {
       log::warn("notifications omit some checks of ql3 doctor, which {}", each.text);
     }
     if (!each.needs_attention() && !each.is_event) continue;
+    if (!each.given_up.empty()) {
+      add_new_failures(each, causes);
+      continue;
+    }
     // A second queue without a worker is a new cause, but a second worker with one mistake is not.
     const std::string key = fmt::format("{}\n{}\n{}\n{}", key_, each.kind, each.status_name(),
                                         each.title.empty() && !each.is_event ? "" : each.subject);

@@ -3,6 +3,7 @@
 
 #include <future>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,7 @@ class Attention {
 
  private:
   Causes read();
+  void add_new_failures(const findings::Finding& finding, Causes& causes);
   void publish(const std::string& fault, std::chrono::seconds life);
 
   std::optional<Connection> control_;
@@ -53,6 +55,7 @@ class Attention {
   std::optional<Connection> fault_session_;
   bool has_fault_row_ = false;
   bool has_warned_ = false;
+  std::map<std::string, std::set<oncall::GivenUpJob>> given_up_;  // by kind, as last listed
   Causes previous_;
   Causes confirmed_;
   std::future<Causes> pending_;

@@ -1,5 +1,7 @@
 #include "cli/notify/message.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -51,13 +53,22 @@ void add_block(std::string& text, const char* heading, const std::vector<Cause>&
   text += "```";
 }
 
+// A phone's notification may show nothing else.
+std::string message_summary(const Changes& changes) {
+  const auto announces = [&](const std::string& state) {
+    return std::ranges::count(changes.started, state, &Cause::state) > 0;
+  };
+  if (announces("test")) return "this is a test";
+  if (changes.open > 1) return fmt::format("{} items need attention", changes.open);
+  if (changes.open == 1) return "1 item needs attention";
+  if (announces("given_up")) return "at least one job has failed";
+  if (announces("worker_restarted")) return "a stalled worker was stopped";
+  return "nothing needs attention";
+}
+
 std::string message_json(const std::string& watcher, const Changes& changes) {
   using Json = nlohmann::ordered_json;
-  std::string summary = fmt::format("{} items need attention", changes.open);
-  if (changes.open < 2)
-    summary = changes.open == 0 ? "nothing needs attention" : "1 item needs attention";
-  if (changes.started.size() == 1 && changes.started[0].state == "test") summary = "this is a test";
-  std::string text = fmt::format("ql3 on `{}`: {}.", inert_text(watcher), summary);
+  std::string text = fmt::format("ql3 on `{}`: {}.", inert_text(watcher), message_summary(changes));
   add_block(text, "New", changes.started);
   add_block(text, "Resolved", changes.ended);
   Json events = Json::array();

@@ -21,6 +21,8 @@ bool only_fails_jobs(const std::string& kind);
 
 // The ID of the job that has this key in the preset's deaths and fences.
 std::string id_in_key(const presets::Queue& queue, const std::string& key);
+// The placeholder @job@, a LIKE pattern for that key.
+watch::ScriptValues key_values(const presets::Queue& queue, const std::string& id);
 
 // A preset is registered under its aliases, which schema tools drop. These are the objects behind
 // them.

@@ -23,6 +23,7 @@ struct DeclaredViews {
   std::string waiting;     // unless --waiting is given
   std::string due;         // likewise; a timestamptz
   std::string own_worker;  // the queue's own worker, start and last heartbeat of the row j
+  std::string failed;      // a condition: the row is in the state that the declared --fail sets
   bool deletes_finished = false;
 };
 

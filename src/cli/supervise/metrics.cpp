@@ -34,6 +34,9 @@ Gauges& gauges(prometheus::Registry& in, const char* name, const char* help) {
 struct Metrics::Registered {
   explicit Registered(const std::string& address)
       : server({"listening_ports", address, "num_threads", "1"}) {
+    gauges(*registry, "ql3_start_timestamp_seconds", "When this process began to serve metrics")
+        .Add({})
+        .SetToCurrentTime();
     server.RegisterCollectable(registry);
   }
 

@@ -28,3 +28,7 @@ SELECT a.id, (SELECT j.xmin = a.xmin AND @is_waiting@ IS NOT TRUE FROM ql3_queue
 CREATE VIEW ql3_inline.due_rows AS
 WITH job AS MATERIALIZED (SELECT @key_columns@, @due_at@ AS ql3_due FROM ql3_queue.jobs AS j WHERE @running:j@)
 SELECT (@id:job@)::text AS id, ql3_due AS due FROM job;
+
+-- Takes the place of the view `failed` for a preset that declares its failed state.
+CREATE VIEW ql3_inline.failed_rows AS
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND (@is_failed@);
