@@ -135,8 +135,10 @@ void perform_last_duties(const Launch& launch, Registry& registry, bool has_fini
     return log::write(log::Rank::debug, error.what());
   }
   while (end.wait_for(Milliseconds(20)) != std::future_status::ready) {
-    if (BootClock::now() >= latest || take_stop_signal()) return;
+    if (BootClock::now() >= latest || take_stop_signal()) break;
   }
+  if (is_recovering())
+    log::info("exiting during a check for dead workers' jobs; \"ql3 status\" has the result");
 }
 
 }  // namespace ql3::cli::wrapper

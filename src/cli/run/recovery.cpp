@@ -1,5 +1,6 @@
 #include "cli/run/recovery.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <system_error>
 #include <optional>
@@ -19,6 +20,11 @@ namespace {
 constexpr auto busy_wait_max = std::chrono::seconds(5);
 // A wrapper with an outdated password must leave the next turn, which comes after 5 s, to another.
 constexpr auto pause_after_failure = std::chrono::seconds(8);
+
+std::atomic<int>& running_recoveries() {
+  static std::atomic<int> count = 0;
+  return count;
+}
 
 void log_check(const Check& check) {
   std::int64_t unlisted = check.recovered;
@@ -73,9 +79,13 @@ CheckFailures recover_jobs(Registry& registry, std::vector<std::string> tables) 
       return true;
     }
   };
+  ++running_recoveries();
   while (!tables.empty()) std::erase_if(tables, is_done);
+  --running_recoveries();
   return failures;
 }
+
+bool is_recovering() { return running_recoveries() > 0; }
 
 void report_failures(Registry& registry, const CheckFailures& failures) {
   for (const auto& [table, cause] : failures) {

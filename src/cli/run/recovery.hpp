@@ -20,6 +20,9 @@ using CheckFailures = std::map<std::string, std::string>;
 // Checks the queues in turns until none has work left, and logs what it has recovered.
 CheckFailures recover_jobs(Registry& registry, std::vector<std::string> tables);
 
+// Whether any thread of this process is in recover_jobs().
+bool is_recovering();
+
 // Tells "ql3 doctor" of the failures, as far as the database takes that.
 void report_failures(Registry& registry, const CheckFailures& failures);
 

@@ -15,9 +15,14 @@ namespace {
 
 // A function can set neither of the first two. Whatever relies on a requeue comes later in the WAL,
 // so a missing standby need not hold it up.
+// The check must commit even if the wrapper has exited. The server would notice that, and roll it
+// back, when it sends a trigger's notice, or from PostgreSQL 14 when it polls the connection.
 constexpr const char* check_script =
     "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = '4s';"
-    "SET LOCAL synchronous_commit = local; SELECT {}_recover('{}'::pg_catalog.text)";
+    "SET LOCAL synchronous_commit = local; SET LOCAL client_min_messages = error;"
+    "SELECT pg_catalog.set_config('client_connection_check_interval', '0', true)"
+    " WHERE pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL;"
+    "SELECT {}_recover('{}'::pg_catalog.text)";
 constexpr auto check_reply_limit = std::chrono::seconds(6);
 
 Check parse_check(std::string_view text) {
