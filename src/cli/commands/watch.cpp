@@ -23,6 +23,7 @@
 #include "cli/watch/bridge/mirror_schema.hpp"
 #include "cli/watch/control_guard.hpp"
 #include "cli/watch/lockout.hpp"
+#include "cli/watch/reporter_setup.hpp"
 #include "cli/watch/server/private_server.hpp"
 #include "cli/watch/setup_options.hpp"
 #include "cli/watch/bridge/synchronizer.hpp"
@@ -181,39 +182,6 @@ void rehearse_start(const WatchOptions& options) {
     throw StoreError("55000", {"the installation is not ready: " + why, "", ""});
 }
 
-// Only --yes or a missing queue leads to a setup. A restart must report an outdated or damaged
-// queue, and not end with a question about it.
-std::vector<SourceName> sources_to_report(const WatchOptions& options) {
-  SetupRequest request = options.setup;
-  request.is_standalone = true;
-  reject_published_tables(request);
-  upgrade_shared_objects(request);
-  Connection connection(connection_to(request.database));
-  std::vector<SourceName> known = registered_sources(connection);
-  bool asks_for_change =
-      request.consent.dry_run || !request.view.empty() || !request.queue.table.name.empty();
-  for (const presets::Queue& queue : presets::detect_queues(connection)) {
-    const std::string& kind = queue.settings.kind;
-    if (!queue.has_columns ||
-        (!request.kinds.empty() && std::ranges::count(request.kinds, kind) == 0))
-      continue;
-    asks_for_change |= std::ranges::count(known, kind, &SourceName::kind) == 0 ||
-                       presets::changes_settings(request.queue, queue);
-  }
-  std::erase_if(known, [&](const SourceName& each) {
-    return !request.kinds.empty() && std::ranges::count(request.kinds, each.kind) == 0;
-  });
-  const bool lacks_queue = known.size() < std::max<std::size_t>(request.kinds.size(), 1);
-  if (asks_for_change || lacks_queue || presets::has_extension(connection))
-    return set_up_sources(request, true);
-  try {
-    if (request.consent.yes) return set_up_sources(request, true);
-  } catch (const StoreError& error) {
-    log::error("cannot upgrade or repair the setup: {}", failure_reason(error));
-  }
-  return known;
-}
-
 int report_on(WatchOptions& options, const std::vector<SourceName>& sources) {
   SuperviseOptions& reporting = options.supervise;
   reporting.queue_dsns = {options.setup.database.dsn};
@@ -222,15 +190,20 @@ int report_on(WatchOptions& options, const std::vector<SourceName>& sources) {
   return report_only(reporting);
 }
 
-FoundQueues find_queues(const WatchOptions& options) {
-  if (options.supervise.reports_only) return {false, sources_to_report(options)};
+// Nothing after --dry-run or a refusal.
+std::optional<FoundQueues> find_queues(const WatchOptions& options) {
+  if (options.supervise.reports_only) {
+    const auto sources = set_up_reporter(options.setup);
+    return sources ? std::optional(FoundQueues{false, *sources}) : std::nullopt;
+  }
   const bool bridged = needs_bridge(options);
   if (!bridged) rehearse_start(options);
   if (bridged) {
     reject_published_tables(options.setup);
     upgrade_shared_objects(options.setup);
   }
-  return {bridged, set_up_sources(options.setup, bridged)};
+  const std::vector<SourceName> sources = set_up_sources(options.setup, bridged);
+  return sources.empty() ? std::nullopt : std::optional(FoundQueues{bridged, sources});
 }
 
 // The events would otherwise be missed in silence.
@@ -270,10 +243,10 @@ int watch_queues(WatchOptions options) {
   }
 
   log::suppress_repeats();
-  FoundQueues found;
+  std::optional<FoundQueues> found;
   if (!set_up_when_possible(options.given, [&] { found = find_queues(options); })) return done;
-  const auto& [bridged, sources] = found;
-  if (sources.empty()) return done;
+  if (!found) return done;
+  const auto& [bridged, sources] = *found;
   std::vector<std::string> kinds;
   kinds.reserve(sources.size());
   for (const SourceName& source : sources) kinds.push_back(source.kind);

@@ -79,6 +79,11 @@ class ReportingPass {
           fmt::format("{}: {}{}{}", each.heading(), each.text, fix.empty() ? "" : ": ", fix));
     }
     log_new(std::move(problems));
+    for (const findings::Finding& each : report.findings) {
+      if (each.check == "not_set_up" && is_selected(each.kind) &&
+          unreported_.insert(each.kind).second)
+        log::warn("{}: {}: {}", each.heading(), each.text, each.fix);
+    }
   }
 
   // What the wrappers and the watchers have done since the last pass.
@@ -118,6 +123,7 @@ class ReportingPass {
   const bool has_extension_;
   findings::Examiner examiner_;
   std::map<std::string, std::string> logged_;
+  std::set<std::string> unreported_;                  // kinds that were logged as not set up
   std::map<std::string, std::int64_t> last_entries_;  // by schema
 };
 

@@ -19,6 +19,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/request.hpp"
+#include "cli/watch/known_sources.hpp"
 #include "cli/watch/no_queue.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
@@ -34,7 +35,7 @@ class SourceSetup {
 
   std::vector<SourceName> run() {
     check_options();
-    if (request_.is_standalone && presets::has_extension(queue_)) find_attached_kinds();
+    if (request_.is_standalone) find_attached_kinds();
     if (!request_.consent.yes && perform({true, false})) {
       if (!request_.consent.dry_run) summary_.print(queue_);
       if (!agreed(request_.consent, "make these changes")) return {};
@@ -82,17 +83,9 @@ class SourceSetup {
   }
 
   void find_attached_kinds() {
-    try {
-      const Result rows =
-          query_pinned(queue_, "SELECT has_table_privilege('ql3.job_kinds', 'SELECT')")
-                  .boolean(0, 0)
-              ? query_pinned(queue_, "SELECT kind FROM ql3.job_kinds")
-              : query_pinned(queue_, "SELECT kind FROM ql3.ql3_kinds() WHERE kind <> 'dispatch'");
-      for (int row = 0; row < rows.rows(); ++row) attached_.emplace(rows.text(row, 0));
-    } catch (const StoreError& error) {
-      if (error.code() != StoreCode::denied) throw;
-      hides_attached_kinds_ = true;
-    }
+    const auto kinds = kinds_of_extension(queue_);
+    hides_attached_kinds_ = !kinds;
+    if (kinds) attached_ = *kinds;
   }
 
   bool is_bridged(const std::string& kind) const { return bridged_ && !attached_.contains(kind); }
@@ -115,12 +108,7 @@ class SourceSetup {
   }
 
   std::vector<SourceName> registered() {
-    if (bridged_) {
-      std::vector<SourceName> sources = registered_sources(queue_);
-      std::erase_if(sources, [&](const SourceName& each) { return attached_.contains(each.kind); });
-      for (const std::string& kind : attached_) sources.push_back({kind, {}, {}, {}});
-      return sources;
-    }
+    if (bridged_) return known_sources(queue_, attached_);
     const Result rows = queue_.query(
         "SELECT kind, names_workers FROM ql3.ql3_kinds() WHERE kind <> 'dispatch'", {}, act_limit);
     std::vector<SourceName> sources;

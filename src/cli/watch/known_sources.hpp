@@ -1,0 +1,19 @@
+// The sources that are set up in a database, with or without its extension.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cli/control/registration.hpp"
+
+namespace ql3::cli::watch {
+
+// Empty without the extension. Nothing if the role may not see them.
+std::optional<std::set<std::string>> kinds_of_extension(Connection& queue);
+
+// The registered sources, and one without a schema for each kind of the extension.
+std::vector<SourceName> known_sources(Connection& queue, const std::set<std::string>& attached);
+
+}  // namespace ql3::cli::watch
