@@ -20,6 +20,7 @@
 -- Waiting: status = 'queued'
 -- Waiting: AND entrypoint NOT IN (SELECT entrypoint FROM ql3_queue.jobs WHERE status = 'picked')
 -- Due: execute_after
+-- Failed: status = 'failed'
 -- Own-worker: queue_manager_id::text, NULL::timestamptz, heartbeat::timestamptz
 
 -- Section: notes

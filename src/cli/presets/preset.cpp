@@ -175,6 +175,7 @@ Preset load_preset_file(const std::string& name, Form form) {
     preset.declared_views = {.waiting = header_text(header, "Waiting"),
                              .due = header_text(header, "Due"),
                              .own_worker = header_text(header, "Own-worker"),
+                             .failed = header_text(header, "Failed"),
                              .deletes_finished = header_text(header, "Deletes-finished") == "yes"};
     parse_preset_header(header, preset);
     preset.notes = notes_of(own);
