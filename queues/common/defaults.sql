@@ -45,8 +45,9 @@ $$;
 CREATE OR REPLACE FUNCTION ql3_home.event_key(job_id text, job_key text) RETURNS jsonb
 LANGUAGE sql STABLE AS $$ SELECT jsonb_build_object('id', job_id) $$;
 
--- A library gets the statement of --then here. With --table, change_job runs it.
+-- A library gets the statements of --then and --then-failed here. With --table, change_job runs them.
 CREATE OR REPLACE FUNCTION ql3_home.run_then(ql3_key text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
+CREATE OR REPLACE FUNCTION ql3_home.run_then_failed(ql3_key text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
 
 -- outbox.sql replaces this.
 CREATE OR REPLACE FUNCTION ql3_home.note_event(its_id text, its_key jsonb, its_fate text, its_evidence jsonb)

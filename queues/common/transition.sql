@@ -58,6 +58,9 @@ BEGIN
   IF ql3_home.settings() ? 'then' AND (fate IN ('requeued', 'delayed') OR ql3_home.settings() ->> 'on_death' = 'fail') THEN
     PERFORM ql3_home.run_then(attempt.job_key);
   END IF;
+  IF ql3_home.settings() ? 'then_failed' AND fate IN ('failed', 'cancelled') THEN
+    PERFORM ql3_home.run_then_failed(attempt.job_key);
+  END IF;
   IF has_outbox THEN
     unused := ql3_home.note_event(judged_id, event_key, fate, evidence);
   END IF;

@@ -11,6 +11,7 @@
 #include "cli/command.hpp"
 #include "cli/control/other_tools.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/findings/statements.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/presets/attach_options.hpp"
 #include "cli/presets/commands.hpp"
@@ -130,6 +131,14 @@ CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
       ->type_name("NAME");
 }
 
+bool statements_work(const DatabaseOptions& database, const std::string& kind) {
+  inspect::QueueReader reader(connection_to(database));
+  const inspect::QueueSnapshot queues = reader.queues();
+  return std::ranges::all_of(queues, [&](const presets::Queue& queue) {
+    return queue.settings.kind != kind || findings::check_statements(reader, queue);
+  });
+}
+
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   app.add_option("--preset", into.preset,
                  fmt::format("attach a supported queue, after showing a summary: {}",
@@ -210,13 +219,14 @@ Run declare_attach(CLI::App& app) {
       throw CLI::ExcludesError(queue.preset.empty() ? "--table" : "--preset",
                                options->for_relation);
     }
-    presets::attach_preset(options->database, queue, options->consent);
+    const auto kind = presets::attach_preset(options->database, queue, options->consent);
     if (!options->consent.dry_run) {
       Connection connection(connection_to(options->database));
       watch::advise_after_setup(connection);
       watch::warn_of_lost_dumps(connection);
     }
-    return static_cast<int>(done);
+    return static_cast<int>(!kind || statements_work(options->database, *kind) ? done
+                                                                               : not_converged);
   };
 }
 

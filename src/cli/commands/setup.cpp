@@ -7,6 +7,7 @@
 #include "cli/control/watchers.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/findings/installation.hpp"
+#include "cli/findings/statements.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
 #include "cli/presets/script.hpp"
@@ -41,7 +42,7 @@ void warn_about_queue(inspect::QueueReader& reader, const presets::Queue& queue,
     log::warn("{}: --restart-stalled has no effect until ql3 watch runs", source.kind);
   }
   try {
-    log_findings(findings::examine_installation(reader, queue));
+    log_findings(findings::examine_job_table(reader, queue));
   } catch (const StoreError& error) {
     log::warn("{}: cannot check the installation: {}", source.kind, error.what());
   }
@@ -69,7 +70,7 @@ bool is_requested(Connection& connection, const SetupRequest& request,
          (queue != nullptr && queue->table_oid == presets::find_table(connection, table, "").oid);
 }
 
-// Returns false if one of the requested queues is damaged.
+// Returns false if one of the requested queues is damaged, or has a broken statement.
 bool report_outcome(const SetupRequest& request, std::vector<SourceName> sources) {
   inspect::QueueReader reader(connection_to(request.database));
   // The shared tables may have moved.
@@ -93,6 +94,10 @@ bool report_outcome(const SetupRequest& request, std::vector<SourceName> sources
       continue;
     }
     if (queue != nullptr) warn_about_queue(reader, intact.emplace_back(*queue), source);
+    if (queue != nullptr && !findings::check_statements(reader, *queue)) {
+      if (is_requested(reader.connection(), request, queue)) is_complete = false;
+      continue;
+    }
     fmt::print("Queue {} is set up, {}.\n", printable(source.kind),
                recoverer_text(reader.connection(), source));
   }

@@ -8,8 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/control/registration.hpp"
+#include "cli/findings/statements.hpp"
 #include "cli/presets/placement.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/statements.hpp"
 
 namespace ql3::cli::findings {
 
@@ -54,18 +56,21 @@ void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& qu
   std::vector<std::string> searched;
   if (queue.settings.table) searched = queue.settings.table->search_path;
   if (queue.preset.name == "procrastinate") searched = {queue.schema};
-  for (const nlohmann::json& row :
-       reader.rows(queue, blocked_triggers_query,
-                   {{"searched", presets::sql_literal(array_parameter(searched))}})) {
+  const watch::ScriptValues values = {
+      {"searched", presets::sql_literal(array_parameter(searched))},
+      {"trusts_session", fmt::to_string(!presets::has_own_search_path(reader.connection()))}};
+  for (const nlohmann::json& row : reader.rows(queue, blocked_triggers_query, values)) {
+    const bool is_shared = row.at("is_shared") == true;
     found.push_back(warning(
         "trigger_path",
         fmt::format(
-            R"(trigger "{}" may fail every requeue: it names "{}" without the schema "{}", )"
-            "which ql3 does not search because another role can create objects there",
+            R"(trigger "{}" may fail every requeue: it names "{}" without the schema "{}", which {})",
             inspect::text_of(row, "trigger"), inspect::text_of(row, "object"),
-            inspect::text_of(row, "schema")),
-        "qualify that name, give the trigger's function a SET search_path clause, or revoke the "
-        "other roles' CREATE on the schema"));
+            inspect::text_of(row, "schema"),
+            is_shared ? "ql3 does not search because another role can create objects there"
+                      : "is not on the search path of the table's owner"),
+        fmt::format("qualify that name, or give the trigger's function a SET search_path clause{}",
+                    is_shared ? ", or revoke the other roles' CREATE on the schema" : "")));
   }
 }
 
@@ -146,8 +151,7 @@ class OpenSchemas {
 
 }  // namespace
 
-std::vector<Finding> examine_installation(inspect::QueueReader& reader,
-                                          const presets::Queue& queue) {
+std::vector<Finding> examine_job_table(inspect::QueueReader& reader, const presets::Queue& queue) {
   std::vector<Finding> found;
   if (queue.installed_revision != queue.preset.revision) return found;
   add_blocked_triggers(reader, queue, found);
@@ -157,6 +161,13 @@ std::vector<Finding> examine_installation(inspect::QueueReader& reader,
     add_unrecorded_jobs(reader, queue, found);
   }
   for (Finding& finding : found) finding.kind = queue.settings.kind;
+  return found;
+}
+
+std::vector<Finding> examine_installation(inspect::QueueReader& reader,
+                                          const presets::Queue& queue) {
+  std::vector<Finding> found = examine_statements(reader, queue);
+  for (Finding& each : examine_job_table(reader, queue)) found.push_back(std::move(each));
   return found;
 }
 

@@ -8,9 +8,12 @@
 
 namespace ql3::cli::findings {
 
-// Both throw StoreError.
+// All throw StoreError.
 
 // Triggers that would fail a requeue, a missing index, and jobs whose take was not recorded.
+std::vector<Finding> examine_job_table(inspect::QueueReader& reader, const presets::Queue& queue);
+
+// Those, and the findings of statements.hpp.
 std::vector<Finding> examine_installation(inspect::QueueReader& reader,
                                           const presets::Queue& queue);
 

@@ -58,6 +58,10 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "runs with each requeue, or with each failure if jobs are never requeued; the row is "
          "\"job\"")
       ->type_name("STATEMENT");
+  app.add_option_function<std::string>(
+         "--then-failed", [&into](const std::string& text) { into.table.then_failed = text; },
+         "runs when ql3 fails or cancels a job; like --then, it is a single statement")
+      ->type_name("STATEMENT");
   CLI::Option* const no_trigger = app.add_flag_callback(
       "--no-trigger", [&into] { into.form = Form::column; },
       "add no trigger, and find $QL3_WORKER in the worker name that the queue stores");

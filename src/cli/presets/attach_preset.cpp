@@ -35,6 +35,13 @@ void set_stall_limit(Milliseconds limit, Queue& queue) {
   }
 }
 
+void set_statement(const char* option, const std::optional<std::string>& given, std::string& stored,
+                   Queue& queue) {
+  if (!given || *given == stored) return;
+  stored = *given;
+  queue.new_statements.emplace_back(option);
+}
+
 void apply_request(const AttachRequest& request, Queue& queue) {
   Settings& settings = queue.settings;
   if (!request.kind.empty()) {
@@ -55,7 +62,8 @@ void apply_request(const AttachRequest& request, Queue& queue) {
   }
   if (!request.on_death.empty()) settings.fail_on_death = request.on_death == "fail";
   if (request.trust_pooler) settings.trust_pooler = *request.trust_pooler;
-  if (request.table.then && !settings.table) settings.then = *request.table.then;
+  if (!settings.table) set_statement("--then", request.table.then, settings.then, queue);
+  set_statement("--then-failed", request.table.then_failed, settings.then_failed, queue);
   if (request.has_fence) settings.has_fence = *request.has_fence;
   if (!request.objects.empty()) settings.own_schema = request.objects == "own-schema";
   // A subscriber needs the tables and columns of the new revision first, and likewise the outbox.
@@ -202,7 +210,7 @@ void attach_script_preset(const DatabaseOptions& database, const Preset& preset,
       !request.objects.empty() || request.allow_published || request.max_runtime ||
       request.restart_stalled || request.has_fence.has_value() ||
       request.spare_deploys.has_value() || request.form || request.result_wait ||
-      request.table.then) {
+      request.table.then || request.table.then_failed) {
     throw std::invalid_argument(
         fmt::format("preset {} is a plain script and takes no options", preset.name));
   }
@@ -279,6 +287,7 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
     return true;
   }
   if (!settings.table && request.table.then.value_or(settings.then) != settings.then) return true;
+  if (request.table.then_failed.value_or(settings.then_failed) != settings.then_failed) return true;
   if (request.has_fence.value_or(settings.has_fence) != settings.has_fence) return true;
   if (request.has_outbox.value_or(settings.has_outbox) != settings.has_outbox) return true;
   if (!request.on_death.empty() && (request.on_death == "fail") != settings.fail_on_death)
@@ -294,8 +303,9 @@ bool changes_settings(const AttachRequest& request, const Queue& installed) {
          request.max_runtime.value_or(settings.max_runtime) != settings.max_runtime;
 }
 
-void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
-                   const Consent& consent, InstallSummary* summary) {
+std::optional<std::string> attach_preset(const DatabaseOptions& database,
+                                         const AttachRequest& request, const Consent& consent,
+                                         InstallSummary* summary) {
   const Preset preset = request.preset.empty() ? Preset() : load_preset(request.preset);
   const bool is_table = request.preset.empty() || preset.declared;
   if (!is_table && request.table.needs_table()) {
@@ -304,7 +314,7 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   }
   if (preset.is_script) {
     attach_script_preset(database, preset, request, consent);
-    return;
+    return std::nullopt;
   }
   Connection connection(connection_to(database));
   const Queue queue =
@@ -319,18 +329,21 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
   warn_of_activated_limit(database, queue, run_as);
   // A table's notes state a limitation that the user must know before agreeing.
   const std::string notes = is_table ? table_summary + application_notes(queue, false) : "";
-  if (summary != nullptr) return summary->add_queue(queue, notes);
+  if (summary != nullptr) {
+    summary->add_queue(queue, notes);
+    return std::nullopt;
+  }
   if (consent.dry_run) {
     print_attach_script(connection, queue, run_as, request.locks.hold);
     fmt::print(stderr, "{}", table_summary);
-    return;
+    return std::nullopt;
   }
   if (!consent.yes) {
     InstallSummary own;
     own.add_queue(queue, notes);
     own.print(connection);
   }
-  if (!agreed(consent, "make these changes")) return;
+  if (!agreed(consent, "make these changes")) return std::nullopt;
 
   install(connection_to(database), queue, run_as, request.locks);
   try {
@@ -343,14 +356,15 @@ void attach_preset(const DatabaseOptions& database, const AttachRequest& request
     throw;
   }
   answer(database, install_only ? "installed" : "attached");
-  if (database.json) return;
+  if (database.json) return queue.settings.kind;
   fmt::print("\n{}{}\n{}{}", consent.yes ? table_summary : "",
              describe_death_policy(queue.settings),
              request.is_setup ? "" : worker_command({&queue, 1}),
              application_notes(queue, !request.is_setup));
-  if (install_only) return;
+  if (install_only) return queue.settings.kind;
   fmt::print("\nOther commands refer to this queue as the kind \"{}\".\n", queue.settings.kind);
   fmt::print("Restart the workers, and then run: ql3 supervise\n");
+  return queue.settings.kind;
 }
 
 }  // namespace ql3::cli::presets

@@ -22,6 +22,7 @@ struct TableRequest {
   std::optional<std::string> fail;
   std::optional<std::string> fail_when;
   std::optional<std::string> then;
+  std::optional<std::string> then_failed;
   std::optional<std::string> type;
   std::optional<std::string> ignore_columns;
   std::optional<bool> inserter_runs;
@@ -32,10 +33,11 @@ struct TableRequest {
 
   bool operator==(const TableRequest&) const = default;
 
-  // --then also applies to a library.
+  // --then and --then-failed also apply to a library.
   bool needs_table() const {
     TableRequest only_then;
     only_then.then = then;
+    only_then.then_failed = then_failed;
     return *this != only_then;
   }
 };
@@ -70,9 +72,10 @@ struct DetachRequest {
   LockLimits locks;
 };
 
-// With `summary`, it only adds the queue to that.
-void attach_preset(const DatabaseOptions& database, const AttachRequest& request,
-                   const Consent& consent, InstallSummary* summary = nullptr);
+// With `summary`, it only adds the queue to that. Returns the kind, if it has installed a queue.
+std::optional<std::string> attach_preset(const DatabaseOptions& database,
+                                         const AttachRequest& request, const Consent& consent,
+                                         InstallSummary* summary = nullptr);
 
 // Throws std::invalid_argument if a database cannot have this many attached queues.
 void require_room_for(std::size_t queues);

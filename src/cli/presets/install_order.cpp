@@ -22,6 +22,9 @@ constexpr const char* options_script =
 constexpr const char* library_then_script =
 #include "cli/presets/sql/library_then.sql.inc"
     ;
+constexpr const char* plan_then_script =
+#include "cli/presets/sql/plan_then.sql.inc"
+    ;
 constexpr const char* table_adapter_script =
 #include "cli/presets/sql/table_adapter.sql.inc"
     ;
@@ -132,6 +135,7 @@ SqlFiles installed_files(const std::string& adapter, Form form) {
   files.add(skip_checks);
   add_all(after_adapter);
   if (!is_table) files.add(library_then_script);
+  files.add(plan_then_script);
   for (const std::string_view name : closing_files) files.add(text_of(name), "close");
   return files;
 }

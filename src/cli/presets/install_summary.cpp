@@ -30,6 +30,9 @@ void InstallSummary::add_queue(const Queue& queue, const std::string& notes) {
   entry.details.push_back(fmt::format("{} {} small tables, views and functions in the schema {}",
                                       verb, preset.objects.size(), queue.home()));
   if (!queue.settings.then.empty()) entry.details.push_back("--then " + queue.settings.then);
+  if (!queue.settings.table && !queue.settings.then_failed.empty()) {
+    entry.details.push_back("--then-failed " + queue.settings.then_failed);
+  }
   if (queue.settings.has_outbox) {
     entry.details.emplace_back("writes each recovery to an outbox there, for --on-recovery");
   }

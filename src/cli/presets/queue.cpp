@@ -85,6 +85,7 @@ std::string installation_comment(const Queue& queue) {
   if (settings.result_wait) stored["result_wait_ms"] = settings.result_wait->count();
   if (!settings.has_fence) stored["no_fence"] = true;
   if (!settings.then.empty()) stored["then"] = settings.then;
+  if (!settings.then_failed.empty()) stored["then_failed"] = settings.then_failed;
   if (settings.has_outbox) stored["outbox"] = true;
   if (settings.spare_deploys) stored["spare_deploys"] = true;
   if (queue.preset.form == Form::column) stored["no_trigger"] = true;

@@ -25,6 +25,7 @@ struct Settings {
   Milliseconds restart_stalled{0};  // 0: off
   bool spare_deploys = false;
   std::string then;                         // of a library; a table has it among its options
+  std::string then_failed;                  // of both
   bool has_outbox = false;                  // for ql3 watch --on-recovery
   std::optional<Milliseconds> result_wait;  // 0: off; see result_wait_of
   std::optional<JobTable> table;            // for the table template
@@ -39,6 +40,7 @@ struct Queue {
   bool has_index = false;      // also a partial or invalid one, left by an interrupted attach
   int installed_revision = 0;  // 0: not installed
   Settings settings;
+  std::vector<std::string> new_statements;  // --then and --then-failed, if a request changes them
 
   // Where the installed objects are. Migrations can move them, or the table without them.
   std::string installed_home;

@@ -11,6 +11,7 @@
 
 #include "cli/presets/inspection.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/statements.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/template.hpp"
 
@@ -202,7 +203,7 @@ ScriptValues placeholders_of(const Queue& queue) {
   } else if (preset.declared) {
     values.merge(declared_placeholders(*preset.declared));
   }
-  values.merge(then_placeholders(settings.table ? settings.table->options.then : settings.then));
+  values.merge(statement_placeholders(queue, table, home + "." + preset.prefix()));
   values.try_emplace("search_path", "pg_catalog, pg_temp");
   values.try_emplace("waiting_path", "'pg_catalog, pg_temp'");
   values.try_emplace("queue_origin", "NULL::text");

@@ -58,9 +58,9 @@ void add_setup_options(CLI::App& app, SetupOptions& into) {
 
 void group_advanced_options(CLI::App& app) {
   const std::set<std::string> first_day = {
-      "URL",          "--help",        "--dsn",         "--wait",    "--yes",     "--dry-run",
-      "--max-deaths", "--max-runtime", "--no-trigger",  "--trigger", "--metrics", "--notify",
-      "--max-wait",   "--no-watcher",  "--report-only", "--then"};
+      "URL",          "--help",        "--dsn",         "--wait",    "--yes",        "--dry-run",
+      "--max-deaths", "--max-runtime", "--no-trigger",  "--trigger", "--metrics",    "--notify",
+      "--max-wait",   "--no-watcher",  "--report-only", "--then",    "--then-failed"};
   for (CLI::Option* const option : app.get_options()) {
     if (option->get_group() == app.option_defaults()->get_group() &&
         !first_day.contains(option->get_name()))

@@ -1,27 +1,38 @@
 -- The application's triggers that name an object without its schema, which a requeue does not search; see
 -- queues/common/owner-path.sql. This follows the words in their functions, and in those that they name.
-WITH RECURSIVE hidden AS MATERIALIZED (
-  SELECT n.oid, nspname FROM @home@.@prefix@_owner_schemas() JOIN pg_namespace AS n ON nspname = schema
-   WHERE is_shared AND schema <> ALL (@searched@::name[])
+WITH RECURSIVE schemas AS MATERIALIZED (
+  SELECT n.oid, nspname, is_shared IS TRUE AS is_shared,
+         is_shared IS FALSE OR nspname = ANY ('pg_catalog'::name || @searched@::name[]) AS is_searched
+    FROM pg_namespace AS n LEFT JOIN @home@.@prefix@_owner_schemas(@trusts_session@) ON schema = nspname
+   WHERE nspname !~ '^(pg_temp_|pg_toast|information_schema$)'
 ), written AS (
   SELECT oid FROM pg_class
    WHERE relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = @schema_name@)
      AND relname = ANY ('@table_name@'::name || ARRAY(SELECT split_part(unnest('{@columns@}'::text[]), '.', 1)::name))
    UNION SELECT relid FROM pg_partition_tree('@table@')
-), words (trigger, word, is_qualified) AS (
-  SELECT tgname, (SELECT proname FROM pg_proc WHERE oid = tgfoid), true FROM pg_trigger
-   WHERE tgrelid IN (TABLE written) AND NOT tgisinternal AND tgenabled IN ('O', 'A')
-     AND NOT starts_with(tgname, 'ql3_') AND EXISTS (TABLE hidden)
+), words (trigger, word, before, is_call) AS (
+  SELECT tgname, (SELECT proname FROM pg_proc WHERE oid = tgfoid), '.' COLLATE "C", true FROM pg_trigger
+   WHERE tgrelid IN (TABLE written) AND NOT tgisinternal AND tgenabled IN ('O', 'A') AND NOT starts_with(tgname, 'ql3_')
    UNION
-  SELECT trigger, coalesce(part[2], lower(part[3]))::name, part[1] = '.'
+  SELECT trigger, coalesce(substring(part[3] FROM '^"(.*)"$'), lower(part[3]))::name,
+         CASE WHEN part[2] IS NULL THEN part[1] ELSE '.' END COLLATE "C", part[4] IS NOT NULL
     FROM words JOIN pg_proc AS f ON proname = word AND pronamespace <> 'pg_catalog'::regnamespace,
-         regexp_matches(prosrc, '([.]?)(?:"([^"]+)"|([^][[:space:]"''.,;:()=<>|+*/%-]+))', 'g') AS part
-   WHERE NOT EXISTS (SELECT FROM unnest(proconfig) AS setting WHERE starts_with(setting, 'search_path=')))
-SELECT DISTINCT ON (trigger) trigger, word AS object, nspname AS schema
-  FROM words, hidden
- WHERE NOT is_qualified
-   AND (SELECT bool_or(place = hidden.oid) AND bool_and(place <> 'pg_catalog'::regnamespace)
-          FROM (SELECT relnamespace FROM pg_class WHERE relname = word
-                UNION ALL SELECT pronamespace FROM pg_proc WHERE proname = word
-                UNION ALL SELECT typnamespace FROM pg_type WHERE typname = word) AS found (place))
- ORDER BY trigger, word
+         regexp_matches(regexp_replace(prosrc, '(^|[[:space:]])--.*', '', 'gn'),
+                        format('((?:from|join|into|update)[[:space:]]+|::|[.'']?)(%1$s[.])*(%1$s)([[:space:]]*[(])?',
+                               '(?:"[^"]+"|[^][[:space:]"''.,;:()=<>|+*/%-]+)'), 'gi') AS part
+   WHERE is_call AND NOT EXISTS (SELECT FROM unnest(proconfig) AS setting WHERE starts_with(setting, 'search_path='))
+), objects AS (
+  SELECT words.*, is_sequence, schemas.*
+    FROM words,
+         LATERAL (SELECT relnamespace, relkind = 'S' FROM pg_class WHERE relname = word
+                  UNION ALL SELECT pronamespace, false FROM pg_proc WHERE proname = word AND is_call AND before !~* '^into'
+                  UNION ALL SELECT typnamespace, false FROM pg_type WHERE typname = word) AS found (place, is_sequence)
+    JOIN schemas ON schemas.oid = place
+   WHERE before <> '.')
+SELECT DISTINCT ON (trigger) trigger, word AS object, nspname AS schema, is_shared
+  FROM objects
+ WHERE (word, before, is_call) NOT IN (SELECT word, before, is_call FROM objects WHERE is_searched)
+   -- A column or a JSON key may have the name of a table in another schema, such as "job" and "queue" of pg-boss.
+   AND (is_shared OR is_sequence OR is_call OR length(before) > 1
+        OR before = '' AND NOT EXISTS (SELECT FROM pg_attribute WHERE attname = word))
+ ORDER BY trigger, length(before) > 1 DESC, word, is_shared DESC, nspname

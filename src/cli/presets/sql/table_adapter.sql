@@ -55,7 +55,7 @@ BEGIN
   RETURN ql3_result;
 END $$;
 
--- Applies --fail, or --requeue and --then. Returns whether the row still matches --running.
+-- Applies --fail and --then-failed, or --requeue and --then. Returns whether the row still matches --running.
 CREATE OR REPLACE FUNCTION ql3_home.update_row(ql3_id text, ql3_keys text[], ql3_deaths integer, ql3_fails boolean)
 RETURNS boolean LANGUAGE plpgsql SET search_path = @search_path@ AS $$
 #variable_conflict use_column
@@ -71,6 +71,9 @@ BEGIN
   END IF;
   IF NOT (ql3_fails AND @can_requeue@) THEN
     @then_statement@
+  END IF;
+  IF ql3_fails THEN
+    @then_failed_statement@
   END IF;
   SELECT @running:@ INTO ql3_is_running FROM ql3_queue.jobs WHERE @is_wanted_row@;
   RETURN ql3_is_running;

@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/presets/statements.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "core/names.hpp"
 
@@ -71,7 +72,7 @@ std::optional<Queue> read_table_comment(std::string_view comment, std::string_vi
       return std::nullopt;
     }
     table_placeholders(*queue.settings.table, "", "");
-    then_placeholders(queue.settings.table->options.then);
+    statement_placeholders(queue, "", "");
     queue.preset =
         preset_for_table(stored.at("preset").get<std::string>(), kind,
                          stored.at("table").get<std::string>(), queue.settings.table->options);
@@ -141,6 +142,7 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
   settings.restart_stalled = Milliseconds(stored.value("restart_stalled_ms", Milliseconds::rep{0}));
   settings.then = stored.value("then", "");
+  settings.then_failed = stored.value("then_failed", "");
   settings.has_outbox = stored.value("outbox", false);
   settings.spare_deploys = stored.value("spare_deploys", false);
   if (stored.contains("result_wait_ms")) {

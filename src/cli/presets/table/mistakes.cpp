@@ -92,6 +92,9 @@ std::vector<std::string> idle_options(const Settings& settings, const TableOptio
   } else if (settings.max_deaths == 1) {
     notes.emplace_back("--requeue never runs after a death, because --max-deaths is 1");
   }
+  if (options.fail.empty() && !settings.then_failed.empty()) {
+    notes.emplace_back("--then-failed never runs, because there is no --fail");
+  }
   if (!options.worker.empty() && (options.inserter_runs || !options.ignore_columns.empty())) {
     notes.emplace_back("--ignore-columns and --inserter-runs have no effect with --worker");
   }

@@ -125,22 +125,6 @@ std::string required_columns(const JobTable& table) {
   return sql_literal(required.dump());
 }
 
-// The statement of --then, as PL/pgSQL needs it.
-std::string then_statement(const std::string& text) {
-  std::vector<SqlToken> tokens = split_sql("--then", text);
-  if (tokens.empty()) return {};
-  SqlToken& verb = tokens.front();
-  if (!verb.is("select") && !verb.is("notify") && !verb.is("insert") && !verb.is("update") &&
-      !verb.is("delete")) {
-    throw OptionError("--then", "it must begin with SELECT, NOTIFY, INSERT, UPDATE or DELETE");
-  }
-  if (std::ranges::any_of(tokens, [](const SqlToken& each) { return each.is("returning"); })) {
-    throw OptionError("--then", "it cannot use RETURNING");
-  }
-  if (verb.is("select")) verb.sql = "PERFORM";
-  return join_sql(tokens) + ";";
-}
-
 std::string sql_or(std::string_view option, const std::string& text, std::string_view otherwise) {
   return text.empty() ? std::string(otherwise) : join_sql(split_sql(option, text));
 }
@@ -187,16 +171,6 @@ ScriptValues declared_placeholders(const TableOptions& options) {
   return {{"has_queue", options.queue.empty() ? "false" : "true"},
           {"queue:", queue_name_sql(options, "")},
           {"running:", "(" + options.running + ")"}};
-}
-
-ScriptValues then_placeholders(const std::string& statement) {
-  const std::string body = then_statement(statement);
-  const std::vector<SqlToken> tokens = split_sql("--then", statement);
-  const bool has_plan = !tokens.empty() && !tokens.front().is("notify");
-  return {{"then_statement", body},
-          {"then_trial",
-           has_plan ? fmt::format("FOR ql3_line IN EXPLAIN {} LOOP END LOOP;", join_sql(tokens))
-                    : fmt::format("IF false THEN {} END IF;", body)}};
 }
 
 ScriptValues table_placeholders(const JobTable& table, const std::string& name,

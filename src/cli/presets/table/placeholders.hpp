@@ -16,9 +16,6 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
 // Those that ql3 doctor needs for a library's table that is not attached yet.
 ScriptValues declared_placeholders(const TableOptions& options);
 
-// Those for the statement of --then, which may be empty. Throws OptionError.
-ScriptValues then_placeholders(const std::string& statement);
-
 // The names in --ignore-columns. Throws OptionError.
 std::vector<std::string> ignored_columns(const TableOptions& options);
 

@@ -226,6 +226,9 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   }
   qualify_stored_options(declared_options(queue.preset, table), description.options);
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
+  if (request.table.then.value_or(description.options.then) != description.options.then) {
+    queue.new_statements.emplace_back("--then");
+  }
   description.options = merged_options(description.options, request.table);
   choose_table_form(request, preset, description.options);
   queue.preset = preset_for_table(preset, queue.settings.kind, table.name, description.options);

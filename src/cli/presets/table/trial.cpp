@@ -30,6 +30,10 @@ BEGIN
 END $$;
 )";
 
+// A migration may have locked one of the application's tables.
+constexpr std::string_view trial_unless_locked =
+    "SET LOCAL lock_timeout = '100ms'; BEGIN {} EXCEPTION WHEN lock_not_available THEN NULL; END;";
+
 // Raises an error of class 23 if a constraint on the column {0} alone excludes the value {1}.
 constexpr std::string_view constraint_trial = R"(DO $$
 DECLARE
@@ -150,7 +154,11 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   attempt("--waiting", options.waiting, planning_of("SELECT FROM @table@ WHERE (@waiting@)"));
   attempt("--due", options.due, planning_of("SELECT FROM @table@ WHERE (@due@) <= now()"));
   attempt("--queue-column", options.queue, planning_of("SELECT @queue:job@ FROM @table@ AS job"));
-  attempt("--then", options.then, "@then_trial@");
+  for (const std::string& option : queue.new_statements) {
+    const bool is_then = option == "--then";
+    attempt(option, is_then ? options.then : queue.settings.then_failed,
+            fmt::format(trial_unless_locked, is_then ? "@then_trial@" : "@then_failed_trial@"));
+  }
 
   warn_of_excluded_values(connection, queue, run_as, "--running", options.running);
   warn_of_excluded_values(connection, queue, run_as, "--requeue", options.requeue);
@@ -170,7 +178,8 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
        {std::pair("--running", options.running), std::pair("--requeue", options.requeue),
         std::pair("--worker", options.worker), std::pair("--started", options.started),
         std::pair("--fail", options.fail), std::pair("--fail-when", options.fail_when),
-        std::pair("--then", options.then), std::pair("--ignore-columns", options.ignore_columns),
+        std::pair("--then", options.then), std::pair("--then-failed", queue.settings.then_failed),
+        std::pair("--ignore-columns", options.ignore_columns),
         std::pair("--waiting", options.waiting), std::pair("--due", options.due),
         std::pair("--pid", options.pid), std::pair("--queue-column", options.queue)}) {
     if (!value.empty()) text += fmt::format("  {} {}\n", option, value);

@@ -1,0 +1,87 @@
+#include "cli/findings/statements.hpp"
+
+#include <optional>
+#include <string>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/log.hpp"
+#include "cli/presets/statements.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+struct StatementPlan {
+  std::string error;
+  std::string path;
+  bool is_checked = true;
+};
+
+StatementPlan plan_statement(inspect::QueueReader& reader, const presets::Queue& queue,
+                             const std::string& option, bool trusts_session) {
+  const std::string query =
+      fmt::format("SELECT * FROM @home@.@prefix@_plan_then('{}', {})", option, trusts_session);
+  const nlohmann::json row = reader.rows(queue, query).at(0);
+  return {inspect::text_of(row, "ql3_error"), inspect::text_of(row, "ql3_path"),
+          row.at("ql3_is_checked") == true};
+}
+
+std::optional<Finding> examine_statement(inspect::QueueReader& reader, const presets::Queue& queue,
+                                         const std::string& option) {
+  const bool has_own_path = presets::has_own_search_path(reader.connection());
+  const std::string command =
+      fmt::format("{} {} STATEMENT", presets::repair_command(queue), option);
+  StatementPlan plan = plan_statement(reader, queue, option, !has_own_path);
+  if (plan.error.empty()) return std::nullopt;
+  // The statement works where the whole application has its search path in DATABASE_URL.
+  if (plan.is_checked && has_own_path && presets::wrappers_may_share_search_path()) {
+    plan = plan_statement(reader, queue, option, true);
+    if (plan.error.empty()) {
+      return warning("statement_path",
+                     option + " fails in a wrapper that lacks the search path of this connection",
+                     "qualify its names with their schemas: " + command);
+    }
+  }
+  if (!plan.is_checked) {
+    return warning("statement_unchecked", fmt::format("{} was not checked: {}", option, plan.error),
+                   "run ql3 doctor on the primary when the statement's tables are not locked");
+  }
+  return failure("statement_broken",
+                 fmt::format("{} would keep a dead worker's job marked as running: {} (with the "
+                             "search path {})",
+                             option, plan.error, plan.path),
+                 "correct the statement, or qualify its names: " + command);
+}
+
+}  // namespace
+
+std::vector<Finding> examine_statements(inspect::QueueReader& reader, const presets::Queue& queue) {
+  std::vector<Finding> found;
+  if (queue.installed_revision != queue.preset.revision) return found;
+  for (const std::string& option : presets::statement_options(queue.settings)) {
+    if (const auto finding = examine_statement(reader, queue, option))
+      found.push_back(finding->of(queue.settings.kind));
+  }
+  return found;
+}
+
+bool check_statements(inspect::QueueReader& reader, const presets::Queue& queue) {
+  bool is_sound = true;
+  try {
+    for (const Finding& each : examine_statements(reader, queue)) {
+      const bool fails = each.severity == Severity::fail;
+      log::write(fails ? log::Rank::error : log::Rank::warn,
+                 fmt::format("{}: {}; {}", each.kind, each.text, each.fix));
+      if (fails) is_sound = false;
+    }
+  } catch (const StoreError& error) {
+    log::warn("{}: --then and --then-failed were not checked: {}", queue.settings.kind,
+              error.what());
+  }
+  return is_sound;
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,17 @@
+// Finds a statement of --then or --then-failed that would block the next recovery.
+#pragma once
+
+#include <vector>
+
+#include "cli/findings/finding.hpp"
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::findings {
+
+// Plans both statements with a wrapper's search path, and runs neither. Throws StoreError.
+std::vector<Finding> examine_statements(inspect::QueueReader& reader, const presets::Queue& queue);
+
+// For the end of a setup: logs those findings, and returns whether none is a failure.
+bool check_statements(inspect::QueueReader& reader, const presets::Queue& queue);
+
+}  // namespace ql3::cli::findings
