@@ -80,20 +80,43 @@ BEGIN
      WHERE i.incarnation = ANY (holders) AND i.incarnation_state = 'running');
 END $$;
 
--- The holders that have taken a job, or have taken it over. A web process must not be stopped because
+-- Whether a writer has taken a job, or has taken it over. A web process must not be stopped because
 -- it has saved the row unchanged, or has touched its timestamp, as Rails does for a child record.
+CREATE OR REPLACE FUNCTION ql3_home.has_taken(holder text, taker text, edits jsonb) RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN holder = taker OR EXISTS (
+    SELECT FROM jsonb_array_elements_text(edits -> holder) AS edit, string_to_array(edit, E'\n') AS written
+     WHERE written && ql3_home.lock_columns()
+        OR edit !~* '^((last_?)?(updated|modified)(_?at|_?on)?)?$'
+           AND ql3_home.resembles_take(written));
+END $$;
+
+-- The holders that have done so.
 CREATE OR REPLACE FUNCTION ql3_home.job_takers(job_id text) RETURNS text[]
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   RETURN ARRAY(
     SELECT holder FROM ql3_home.records AS a, unnest(a.holders) AS holder
-     WHERE a.id = job_id::ql3_queue.id_type
-       AND (holder = a.taker OR EXISTS (
-              SELECT FROM jsonb_array_elements_text(a.edits -> holder) AS edit,
-                          string_to_array(edit, E'\n') AS written
-               WHERE written && ql3_home.lock_columns()
-                  OR edit !~* '^((last_?)?(updated|modified)(_?at|_?on)?)?$'
-                     AND ql3_home.resembles_take(written))));
+     WHERE a.id = job_id::ql3_queue.id_type AND ql3_home.has_taken(holder, a.taker, a.edits));
+END $$;
+
+-- The running jobs with three earlier takers that are dead or silent. A restarted container of delayed_job
+-- has the name of its predecessor, and takes that one's job back before ql3 can requeue it. These deaths
+-- are only reported: counting them would lengthen the delay, during which the job is taken back again.
+CREATE OR REPLACE FUNCTION ql3_home.retaken_jobs() RETURNS TABLE (id text, lost_workers bigint)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  RETURN QUERY
+  SELECT a.id::text, count(*)
+    FROM ql3_home.records AS a
+   CROSS JOIN LATERAL (SELECT a.taker UNION SELECT jsonb_object_keys(a.edits)) AS earlier (writer)
+    JOIN ql3_home.incarnation_states AS i ON i.incarnation = earlier.writer
+   WHERE a.edits IS NOT NULL AND earlier.writer <> a.holders[cardinality(a.holders)]
+     AND i.incarnation_state <> 'running' AND i.incarnation NOT IN (SELECT ql3_home.shut_down())
+     AND ql3_home.has_taken(earlier.writer, a.taker, a.edits)
+     AND (SELECT ql3_home.is_running(j.*) FROM ql3_queue.jobs AS j WHERE ql3_home.is_job(j.*, a.id, a.keys))
+   GROUP BY a.id HAVING count(*) >= 3;
 END $$;
 
 -- The position of the holder that the source names. It is a dead one only if all are dead. A

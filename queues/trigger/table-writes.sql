@@ -132,10 +132,11 @@ BEGIN
            AND columns <@ ql3_home.ignored_columns()
            AND NOT columns && ql3_home.running_columns()) IS NOT TRUE THEN
       -- Dead holders are dropped, so that the list stays short. One that exited normally stays for
-      -- as long as it may have been a dispatcher.
+      -- as long as it may have been a dispatcher. The edits of the first crashed ones stay, for retaken_jobs.
       SELECT array_agg(h.holder) FILTER (WHERE i.id IS NULL) AS holders,
              array_agg(h.written_at) FILTER (WHERE i.id IS NULL) AS written_at,
-             array_agg(h.holder) FILTER (WHERE i.id IS NOT NULL) AS dropped
+             array_agg(h.holder) FILTER (WHERE i.id IS NOT NULL AND (
+               i.renewed_at <= i.shutdown_until OR (SELECT count(*) FROM jsonb_object_keys(known.edits)) > 20)) AS dropped
         INTO kept
         FROM unnest(known.holders, known.written_at) AS h (holder, written_at)
         LEFT JOIN ql3_home.incarnations AS i

@@ -1,4 +1,4 @@
-"""The spread of --table before a job's last attempt."""
+"""The spread of --table before a job's last attempt, and the loops that no delay slows down."""
 
 import json
 
@@ -93,3 +93,22 @@ def wrappers_follow_the_spread(world):
     for _ in range(2):
         take_all(start(world)).exit()
     assert 112 < world.wait(140, lambda: world.status(4) == "queued") < 118, "the last job returns soon after its time"
+
+
+@case(variants=(("crashes", [("1", 3)]), ("deploys", []), ("edits", [])))
+def job_is_taken_back(world, event, reported):
+    world.is_supervised = False
+    host = world.start().take(1)
+    for nth in range(3):
+        assert not world.rows(f"SELECT {HOME}_retaken_jobs()"), "two lost takers are no loop"
+        if event == "deploys":
+            host.call("shutdown", "125 s")
+            host.vanish()
+            world.skip(600)
+        else:
+            host.exit()
+        host = world.start()
+        host.write(f"UPDATE jobs SET {'note' if event == 'edits' else 'attempts'} = {nth + 2}")
+    world.skip(3 * 3600)
+    world.rows(f"SELECT {HOME}_incarnation_prune()")
+    assert world.rows(f"SELECT * FROM {HOME}_retaken_jobs()") == reported, "only crashed takers count, also hours later"

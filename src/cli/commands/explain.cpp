@@ -12,6 +12,7 @@
 #include "cli/oncall/history.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/output.hpp"
 #include "cli/control/routing.hpp"
 #include "cli/stores/job_stores.hpp"
@@ -37,6 +38,20 @@ struct Briefing {
   bool needs_details = false;  // only they tell the cause
 };
 
+Briefing brief_delayed_job(oncall::JobStore& store, const oncall::DelayedJob& job) {
+  const bool is_held = is_parked(store, job);
+  Briefing briefing{job.id, summary_of(job, is_held)};
+  const std::vector<std::string> operands = {store.kind(), job.id};
+  if (is_held) {
+    briefing.suggestions.push_back(
+        {"To release it", "release", operands, {"--reason", "the cause is fixed"}});
+  } else if (store.parks_delayed_jobs()) {
+    briefing.suggestions.push_back(
+        {"To park it", "park", operands, {"--reason", "it keeps killing workers"}});
+  }
+  return briefing;
+}
+
 Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   std::optional<oncall::Job> job;
   try {
@@ -51,6 +66,9 @@ Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   }
   const auto loop = oncall::read_crash_loop(store, options.id, job);
   if (!job) {
+    if (const auto delayed =
+            oncall::find_delayed_job(oncall::queue_facts(), options.kind, options.id))
+      return brief_delayed_job(store, *delayed);
     return {options.id,
             loop ? summary_of(*loop, job) : oncall::summary_of_unlisted(store, options.id)};
   }
@@ -72,8 +90,11 @@ Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
     briefing.evidence.emplace_back("note", job->advice);
   if (loop && job->state != "parked" && job->worker.facts.silence.waits_for.empty()) {
     briefing.summary += " " + summary_of(*loop, job);
-    briefing.suggestions.push_back(
-        {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});
+    // A park does not keep a worker from taking the job back.
+    if (!loop->is_retaken) {
+      briefing.suggestions.push_back(
+          {"To park it", "park", {job->kind, job->id}, {"--reason", "it keeps killing workers"}});
+    }
   }
   if (job->state == "unknown" && !job->worker.host.empty() && !job->has_live_holder &&
       !job->is_left_for_operator() && !stop_suggestion(*job) && job->worker.is_recorded() &&

@@ -11,6 +11,8 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
@@ -97,6 +99,13 @@ long long version_of(oncall::JobStore& store, const TargetOptions& options) {
   if (options.version) return *options.version;
   const auto seen = store.version_of(options.id);
   if (!seen) {
+    if (const auto delayed =
+            oncall::find_delayed_job(oncall::queue_facts(), options.kind, options.id)) {
+      throw std::invalid_argument(
+          fmt::format("the supervisor does not see job {} yet: {}; to keep it from running, pause "
+                      "the kind, and park the job when it is due",
+                      options.id, rejection_text(*delayed)));
+    }
     throw std::invalid_argument(
         fmt::format("{} {} is not known", options.kind, options.id.substr(0, 255)));
   }

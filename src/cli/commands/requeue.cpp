@@ -13,6 +13,7 @@
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/options/database.hpp"
 #include "cli/options/program_words.hpp"
 #include "cli/output.hpp"
@@ -137,7 +138,11 @@ void print_requeue_results(const std::vector<Requeue>& items, const RequeueOptio
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const auto& [job, result, problem] : items) {
     if (!problem.empty()) log::warn("job {}: {}", printable(job.id), printable(problem));
+    const auto delayed = result == "stale"
+                             ? oncall::find_delayed_job(oncall::queue_facts(), options.kind, job.id)
+                             : std::nullopt;
     if (options.database.json) {
+      if (delayed) log::warn("job {}: {}", printable(job.id), rejection_text(*delayed));
       json.push_back(
           {{"kind", options.kind}, {"id", job.id}, {"attempt", job.attempt}, {"result", result}});
       continue;
@@ -155,6 +160,7 @@ void print_requeue_results(const std::vector<Requeue>& items, const RequeueOptio
     }
     if (const std::string hint = oncall::id_hint(job.id); job.attempt.empty() && !hint.empty())
       why += ". " + hint;
+    if (delayed) why = rejection_text(*delayed);
     fmt::print("{} {}{}\n", printable(job.id), result,
                why.empty() ? "" : ": not requeued, because " + why);
   }

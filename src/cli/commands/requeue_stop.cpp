@@ -9,6 +9,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/output.hpp"
 #include "cli/stores/job_stores.hpp"
 #include "client/clock.hpp"
@@ -60,9 +61,13 @@ bool has_closed_run(const oncall::StopReply& reply, const StopOptions& options) 
 
 void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
                        const StopOptions& options) {
-  const std::string meaning = has_closed_run(reply, options)
-                                  ? "it was marked as failed, as --fail specifies"
-                                  : oncall::stop_result_text(reply.result);
+  std::string meaning = has_closed_run(reply, options)
+                            ? "it was marked as failed, as --fail specifies"
+                            : oncall::stop_result_text(reply.result);
+  if (reply.result == "stale") {
+    if (const auto delayed = oncall::find_delayed_job(oncall::queue_facts(), options.kind, job.id))
+      meaning = rejection_text(*delayed);
+  }
   if (!options.database.json) {
     fmt::print("{} {}{}\n", printable(job.id), printable(reply.result),
                meaning.empty() ? "" : ": " + meaning);

@@ -34,7 +34,8 @@ std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) 
     rows = loops_.value_or(rows);
   }
   std::erase_if(rows, [&](const oncall::Row& row) { return row[0] != kind; });
-  if (rows.empty()) return std::nullopt;
+  const std::vector<oncall::RetakenJob> retaken = oncall::read_retaken_jobs(&facts_, kind);
+  if (rows.empty() && retaken.empty()) return std::nullopt;
   // A job at its limit has left the loop, and has a finding of its own.
   constexpr std::size_t unknown_jobs_max = 500;
   try {
@@ -45,7 +46,13 @@ std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) 
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::not_possible) throw;
   }
-  return worst_crash_loop(rows, &facts_);
+  for (const oncall::RetakenJob& job : retaken)
+    std::erase_if(rows, [&](const oncall::Row& row) { return row[1] == job.id; });
+  std::optional<oncall::CrashLoop> counted = worst_crash_loop(rows, &facts_);
+  if (retaken.empty()) return counted;
+  // No limit ends the loop of a retaken job, so the finding names that one.
+  const std::int64_t jobs = std::ssize(retaken) + (counted ? counted->jobs : 0);
+  return oncall::CrashLoop{retaken.front().id, retaken.front().lost_workers, {}, jobs, 0, true};
 }
 
 }  // namespace ql3::cli::findings

@@ -3,6 +3,7 @@
 
 #include "cli/findings/supervision.hpp"
 #include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/stores/shared_store.hpp"
 
 namespace ql3::cli::findings {
@@ -19,6 +20,9 @@ class JobSource {
 
   std::optional<oncall::Job> find(const std::string& kind, const std::string& id);
   std::optional<oncall::CrashLoop> crash_loop(const std::string& kind);
+  std::vector<oncall::DelayedJob> delayed_jobs(const std::string& kind) {
+    return oncall::read_delayed_jobs(&facts_, kind);
+  }
   std::optional<std::string> invalid_row(const watch::SourceName& name) {
     return watch::find_invalid_row(queue_, name);
   }

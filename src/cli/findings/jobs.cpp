@@ -97,6 +97,22 @@ Finding turn_finding(const JobGroup& group, const std::string& kind) {
   return finding;
 }
 
+Finding delay_finding(const std::string& kind, const std::vector<oncall::DelayedJob>& jobs) {
+  const oncall::DelayedJob& first = jobs.front();
+  std::string text = fmt::format("job {} is due {}", first.id, first.due_text());
+  if (jobs.size() > 1)
+    text += fmt::format("; the last one, job {}, {}", jobs.back().id, jobs.back().due_text());
+  Finding finding = warning("delayed", text,
+                            "none is needed: after a repeated death, a job stays marked as running "
+                            "during its crash delay")
+                        .of(kind);
+  finding.id = first.id;
+  finding.count = std::ssize(jobs);
+  finding.title = fmt::format("{} of kind {}", oncall::counted(finding.count, "delayed job"), kind);
+  finding.next = {{}, "explain", {kind, first.id}};
+  return finding;
+}
+
 // The jobs of one host that have the same reason code, or those without a host that have the same
 // reason.
 struct HostJobs {
@@ -257,6 +273,8 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
   for (const JobGroup& group : counts.groups) {
     if (awaits_turn(group, given)) found.push_back(turn_finding(group, kind));
   }
+  if (const auto delayed = source.delayed_jobs(kind); !delayed.empty())
+    found.push_back(delay_finding(kind, delayed));
   if (max_age && !counts.oldest.empty() && counts.oldest.front().age > max_age) {
     const oncall::Job& job = counts.oldest.front();
     found.push_back(
@@ -271,6 +289,7 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
         fmt::format("{} of kind {} in a crash loop", oncall::counted(loop->jobs, "job"), kind),
         fmt::format("job {}: {}", loop->id, deaths_text(*loop))));
     found.back().count = loop->jobs;
+    if (loop->is_retaken) found.back().fix = oncall::retaken_job_fix;
   }
   return found;
 }

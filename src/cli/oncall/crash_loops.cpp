@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/oncall/unmirrored.hpp"
 #include "cli/presets/template.hpp"
 
@@ -55,13 +56,23 @@ std::vector<Row> read_crash_loops(Connection& connection) {
 
 std::optional<CrashLoop> read_crash_loop(JobStore& store, const std::string& id,
                                          const std::optional<Job>& job) {
-  if ((job && job->is_left_for_operator()) || !store.can_read_logs()) return std::nullopt;
+  if (job && job->is_left_for_operator()) return std::nullopt;
+  for (const RetakenJob& each : read_retaken_jobs(queue_facts(), store.kind())) {
+    if (each.id == id) return CrashLoop{id, each.lost_workers, {}, 1, 0, true};
+  }
+  if (!store.can_read_logs()) return std::nullopt;
   std::vector<Row> rows = store.read_logs(crash_loops_query("@history@"), id);
   std::erase_if(rows, [&](const Row& row) { return row[0] != store.kind() || row[1] != id; });
   return worst_crash_loop(rows, queue_facts());
 }
 
 std::string deaths_text(const CrashLoop& loop) {
+  if (loop.is_retaken) {
+    return fmt::format(
+        "at least {} of its workers have died or gone silent, and each time the next one took it "
+        "before ql3 could count the death",
+        loop.deaths);
+  }
   if (loop.shutdowns > 20) {
     return fmt::format(
         "{} of its workers were shut down, the last {}, so it outlasts the grace period or causes "
@@ -72,6 +83,12 @@ std::string deaths_text(const CrashLoop& loop) {
 }
 
 std::string summary_of(const CrashLoop& loop, const std::optional<Job>& job) {
+  if (loop.is_retaken) {
+    return fmt::format(
+        "Job {} is in a crash loop: {}. Fix the cause, or cancel the job in its queue. To let ql3 "
+        "end such a loop, {}.",
+        loop.id, deaths_text(loop), retaken_job_fix);
+  }
   std::string outlook =
       "It is not running now, so it cannot be parked: it awaits its next attempt, or has failed or "
       "finished.";

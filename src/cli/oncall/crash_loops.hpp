@@ -35,7 +35,12 @@ struct CrashLoop {
   Seconds since_last;
   std::int64_t jobs = 1;  // how many jobs of the kind are in a crash loop
   std::int64_t shutdowns = 0;
+  bool is_retaken = false;  // ql3 has not counted these deaths
 };
+
+inline constexpr const char* retaken_job_fix =
+    "give each start of a worker a unique name, such as one with $QL3_WORKER in it; if the queue's "
+    "own timeout hands the job on, raise that";
 
 bool can_read_history(Connection& connection);
 
@@ -45,7 +50,7 @@ std::string crash_loops_query(const std::string& history);
 std::string shared_history(const std::string& schema);
 // The job with the most deaths among those of that query's rows that have not ended.
 std::optional<CrashLoop> worst_crash_loop(const std::vector<Row>& rows, QueueFacts* facts);
-// Both return nothing for a role that cannot read the history.
+// Both omit ql3's own requeues for a role that cannot read the history.
 std::vector<Row> read_crash_loops(Connection& connection);
 // `job` is that of the ID, if it is listed. One at its limit has left the loop.
 std::optional<CrashLoop> read_crash_loop(JobStore& store, const std::string& id,

@@ -57,6 +57,8 @@ class JobStore {
   // the columns of the extension's views, and also the rows of other kinds.
   virtual std::vector<Row> read_logs(const std::string& query, const std::string& id) = 0;
 
+  // Whether the next three functions also cover the jobs of read_delayed_jobs().
+  virtual bool parks_delayed_jobs() const { return false; }
   // Nothing for a job that is neither listed nor parked.
   virtual std::optional<std::int64_t> version_of(const std::string& id) = 0;
   // The jobs whose claim has this state, and whose detail contains `matching`.

@@ -57,16 +57,26 @@ bool SharedStore::set_paused(bool is_paused, const std::string& reason) {
 
 void SharedStore::set_parked(std::span<oncall::Target> targets, bool is_parked,
                              const std::string& reason) {
+  const auto delayed = is_parked ? parkable_delayed_jobs() : std::vector<std::string>();
   std::vector<std::string> ids;
   for (const oncall::Target& each : targets) {
     // An ID that select() has not returned may not even be a value of the column's type.
-    const bool is_unlisted = is_parked && each.state.empty() && look_up(each.id).empty();
+    const bool is_unlisted = is_parked && each.state.empty() &&
+                             std::ranges::count(delayed, each.id) == 0 && look_up(each.id).empty();
     if (each.version == 0 && !is_unlisted) ids.push_back(each.id);
+  }
+  std::string to_park = is_parked ? attempts_query(ids) : "SELECT ''::text AS id WHERE false";
+  if (!delayed.empty()) {
+    // The preset's objects share their prefix.
+    const std::string prefix = name_.recovery.substr(0, name_.recovery.rfind("_recovery"));
+    to_park = fmt::format(
+        "SELECT id FROM ({}) AS listed UNION SELECT id FROM {}_delayed_jobs() WHERE id = ANY ({})",
+        to_park, prefix, watch::array_literal(ids));
   }
   // A release must work while the source is damaged.
   const std::vector<oncall::Row> changed = change(
       is_parked ? watch::Scope(source()) : watch::Scope::shared(name_), set_parked_script, reason,
-      {{"to_park", is_parked ? attempts_query(ids) : "SELECT ''::text AS id WHERE false"},
+      {{"to_park", to_park},
        {"to_release", is_parked ? "'{}'" : watch::array_literal(ids)},
        {"wake_wrappers", waking_of_wrappers(name_, is_parked)}});
   for (oncall::Target& each : targets) {

@@ -5,6 +5,7 @@
 
 #include "cli/control/privileges.hpp"
 #include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::stores {
@@ -91,7 +92,16 @@ Parameter SharedStore::hold_of(const std::string& id) {
   return rows.empty() ? Parameter() : rows.front()[0];
 }
 
+std::vector<std::string> SharedStore::parkable_delayed_jobs() {
+  std::vector<std::string> ids;
+  if (!parks_delayed_jobs()) return ids;
+  for (const oncall::DelayedJob& job : oncall::read_delayed_jobs(&facts_, kind()))
+    ids.push_back(job.id);
+  return ids;
+}
+
 std::optional<std::int64_t> SharedStore::version_of(const std::string& id) {
+  if (std::ranges::count(parkable_delayed_jobs(), id) > 0) return 0;
   if (hold_of(id) || !list({.id = id, .with_details = false}).empty()) return 0;
   return std::nullopt;
 }
@@ -116,6 +126,10 @@ std::vector<oncall::Target> SharedStore::select(const std::string& state,
   };
   for (const oncall::Job& job : scan({.limit = static_cast<std::size_t>(limit)}, accepts))
     found.push_back({job.id, 0, state, job.probe_note});
+  if (state != "available" || !matching.empty()) return found;
+  for (const std::string& id : parkable_delayed_jobs()) {
+    if (std::ssize(found) < limit && !hold_of(id)) found.push_back({id, 0, state});
+  }
   return found;
 }
 

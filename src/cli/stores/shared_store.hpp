@@ -36,6 +36,7 @@ class SharedStore final : public oncall::JobStore {
   std::vector<oncall::Detail> explain(const std::string& id) override;
   bool can_read_logs() override;
   std::vector<oncall::Row> read_logs(const std::string& query, const std::string& id) override;
+  bool parks_delayed_jobs() const override { return name_.by_wrappers(); }
   std::optional<std::int64_t> version_of(const std::string& id) override;
   std::vector<oncall::Target> select(const std::string& state, const std::string& matching,
                                      int limit) override;
@@ -49,6 +50,7 @@ class SharedStore final : public oncall::JobStore {
   const watch::Source& source();
   std::string filled(const std::string& script, watch::ScriptValues values) const;
   Parameter hold_of(const std::string& id);
+  std::vector<std::string> parkable_delayed_jobs();
 
   // shared_jobs.cpp
   std::string checks_of(const watch::Source& jobs, const SurveyPosition& from,

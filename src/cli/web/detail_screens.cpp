@@ -7,6 +7,8 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/history.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/web/values.hpp"
 
 namespace ql3::cli::web {
@@ -95,7 +97,11 @@ Page job_screen(const Visit& visit) {
   if (job && !job->wrapper_host.empty()) values.emplace("wrapper_host", job->wrapper_host);
   if (job && job->state != "alive" && !job->advice.empty() && !job->reason.ends_with(job->advice))
     values.emplace("advice", job->advice);
-  if (const auto loop = oncall::read_crash_loop(visit.stores.of(kind), id, job)) {
+  if (const auto delayed =
+          job ? std::nullopt : oncall::find_delayed_job(oncall::queue_facts(), kind, id)) {
+    values.insert_or_assign("summary",
+                            summary_of(*delayed, is_parked(visit.stores.of(kind), *delayed)));
+  } else if (const auto loop = oncall::read_crash_loop(visit.stores.of(kind), id, job)) {
     values.emplace("crash_loop", summary_of(*loop, job));
     if (!job) values.erase("summary");
   }
