@@ -82,3 +82,11 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: "a check of ql3 doctor fails", runbook: "docs/3-operate/alerts.md#ql3checkfails"}
+      - alert: Ql3JobGivenUp
+        expr: max by (kind) (ql3_findings{check="given_up"}) > 0
+        labels: {severity: ticket}
+        annotations: {summary: "ql3 has failed a job instead of requeueing it", runbook: "docs/3-operate/alerts.md#ql3jobgivenup"}
+      - alert: Ql3KeepsRestarting
+        expr: changes(ql3_start_timestamp_seconds[30m]) >= 3
+        labels: {severity: page}
+        annotations: {summary: "a watcher or supervisor has restarted 3 times in 30 minutes", runbook: "docs/3-operate/alerts.md#ql3keepsrestarting"}

@@ -192,3 +192,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, kind: job, check: no_wrapper}
             exp_annotations: {summary: "a check of ql3 doctor fails", runbook: "docs/3-operate/alerts.md#ql3checkfails"}
+  - name: Ql3JobGivenUp
+    interval: 1m
+    input_series:
+      - {series: 'ql3_findings{kind="mail",check="no_witness",level="warn"}', values: '1x20'}
+      - {series: 'ql3_findings{kind="job",check="given_up",level="warn"}', values: '_ _ 1 1 stale'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: Ql3JobGivenUp}
+      - eval_time: 2m
+        alertname: Ql3JobGivenUp
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: job}
+            exp_annotations: {summary: "ql3 has failed a job instead of requeueing it", runbook: "docs/3-operate/alerts.md#ql3jobgivenup"}
+      - {eval_time: 5m, alertname: Ql3JobGivenUp}
+  - name: Ql3KeepsRestarting
+    interval: 1m
+    input_series:
+      - {series: 'ql3_start_timestamp_seconds{instance="deployed"}', values: '0 0 100x50'}
+      - {series: 'ql3_start_timestamp_seconds{instance="crashing"}', values: '0 stale 100 100 220 stale 340x50'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: Ql3KeepsRestarting}
+      - eval_time: 6m
+        alertname: Ql3KeepsRestarting
+        exp_alerts:
+          - exp_labels: {severity: page, instance: crashing}
+            exp_annotations: {summary: "a watcher or supervisor has restarted 3 times in 30 minutes", runbook: "docs/3-operate/alerts.md#ql3keepsrestarting"}
+      - {eval_time: 40m, alertname: Ql3KeepsRestarting}
