@@ -161,7 +161,7 @@ check-regress: pgroot ## regression tests
 check-isolation: pgroot ## isolation specs
 check-quick: deps-check pgroot ## the integration tests listed in test/quick
 check-t: deps-world pgroot tools releases ## CI's integration tests (test/t)
-check-sanitize: sanitized ## unit and regression tests under sanitizers (QL3_STRESS=full adds CLI and isolation tests)
+check-sanitize: sanitized ## unit and regression tests, commands and services under sanitizers (QL3_STRESS=full adds CLI and isolation tests)
 check-valgrind: pgroot ## some regression tests with the server under valgrind (TOPICS="claim settle")
 check-static check-lint check-unit check-regress check-isolation check-quick check-t check-sanitize check-valgrind: check-%:
 	@test/run $*
@@ -175,8 +175,8 @@ check-extended: deps-world pgroot tools releases ## all integration tests, with 
 check-model: deps-world ## every run and mutant of the protocol's models; check-world has a sample
 	@QL3_MODEL=all test/t/model
 
-check-sources: deps-world pgroot tools releases ## every scenario with every source; check-world has a sample
-	@QL3_SAMPLE=all QL3_LAYER_SECONDS=28800 test/run sources
+check-sources: deps-world pgroot tools releases ## every scenario with every adapter and in every mode; check-world has a sample
+	CELLS=release QL3_SAMPLE='$(QL3_SAMPLE)' QL3_LAYER_SECONDS=28800 test/run sources
 
 check-silent-deaths: deps-world pgroot releases ## every event of --presume-dead with real processes, and more random schedules
 	@QL3_SAMPLE=all QL3_STRESS=full test/run silent_deaths virtual_clock
@@ -194,9 +194,9 @@ check-coverage: deps-world pgroot tools releases ## list the PL/pgSQL statements
 	@QL3_COVERAGE='$(CURDIR)/build/coverage' test/run $(COVERED)
 	@python3 -B test/t/lib/sql_coverage.py build/coverage
 
-ONLY ?= extended mutants coverage model sanitize portable package matrix upgrades silent-deaths sources
+ONLY ?= extended mutants coverage model sanitize portable package deploy matrix upgrades silent-deaths sources
 check-release: ## what check-world leaves out; a second run resumes (ONLY="mutants sanitize")
-	+@test/tools/check-release $(ONLY)
+	+@QL3_SAMPLE='$(QL3_SAMPLE)' test/tools/check-release $(ONLY)
 
 BASE ?= HEAD
 check-changed: ## build, and run the tests that concern the files changed since BASE, or FILES (fastest with DEV=quick)

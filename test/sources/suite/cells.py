@@ -16,6 +16,7 @@ from pathlib import Path
 import sql_coverage
 import tap
 
+from suite.release_cells import release_cells
 from suite.site import MissingPrivilege, Server, Site
 from suite.sources import SOURCES, Source
 
@@ -196,7 +197,7 @@ def run(server, cell, compares):
 def main():
     parser = argparse.ArgumentParser(description="Without arguments, runs the cells of CI.")
     parser.add_argument("words", nargs="*", default=os.environ.get("CELLS", "").split(),
-                        help="run every cell of these scenarios, scenario files, sources and modes (default: $CELLS)")
+                        help="run every cell of these scenarios, scenario files, sources and modes, or those of a \"release\" (default: $CELLS)")
     parser.add_argument("--all", action="store_true", help="run every cell")
     parser.add_argument("--list", action="store_true", help="print the cells instead of running them")
     parser.add_argument("--jobs", type=int, default=1, help="cells at a time")
@@ -207,8 +208,11 @@ def main():
     for path in sorted(Path(__file__).parents[1].glob("scenarios/*.py")):
         importlib.import_module(f"scenarios.{path.stem}")
 
-    cells = select(arguments.words)
-    if not (arguments.all or arguments.words or tap.SAMPLE == "all"):
+    is_release = arguments.words == ["release"]
+    cells = select([] if is_release else arguments.words)
+    if is_release and not (arguments.all or tap.SAMPLE == "all"):
+        cells = release_cells([cell for cell in cells if not cell.obstacle()], tap.SAMPLE)
+    elif not (arguments.all or arguments.words or tap.SAMPLE == "all"):
         cells = sample_of(cells)
         arguments.brief |= not tap.EXTENDED
     applicable = [cell for cell in cells if not cell.obstacle()]
