@@ -61,7 +61,10 @@ LANGUAGE sql STABLE AS $$ SELECT a.id = ANY (wanted::ql3_queue.id_type[]) $$;
 CREATE OR REPLACE FUNCTION ql3_home.named_incarnations() RETURNS SETOF text
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  RETURN QUERY SELECT DISTINCT holder FROM (SELECT unnest(holders) FROM ql3_home.records) AS named (holder)
+  RETURN QUERY SELECT DISTINCT holder FROM (SELECT unnest(holders) FROM ql3_home.records
+                                            UNION ALL  -- for retaken_jobs
+                                            SELECT unnest(taker || ARRAY(SELECT jsonb_object_keys(edits)))
+                                              FROM ql3_home.records WHERE edits IS NOT NULL) AS named (holder)
                 WHERE holder IS NOT NULL;
 END $$;
 
