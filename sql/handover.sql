@@ -57,7 +57,7 @@ TABLE shown;
 CALL visit('0', 'busy:1', 'retry', 'not concluded: a lock was in the way');
 TABLE shown;
 
--- A plain retry still counts when its host does not come, but that parks no job that was last seen running.
+-- A plain retry still counts when its host does not come, unless the job was last seen running.
 UPDATE jobs SET run_id = 'fourth';
 CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable');
 CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable');

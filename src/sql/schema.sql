@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: d51c734f9747a125
+-- Scripts: 96e6a1831bcb2c25
 
 CREATE SCHEMA ql3;
 
@@ -959,7 +959,7 @@ CREATE FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds t
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle_page';
 
-COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due. An unknown that names another supervisor never counts a failure. A retry that names a supervisor counts one only when another claims the job.';
+COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due. An unknown that names another supervisor never counts a failure. A retry that names a supervisor counts one only when another claims the job, and never with the note running.';
 
 CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sighting
     LANGUAGE c COST 1000 ROWS 100

@@ -348,12 +348,14 @@ void claim_page::admit(int reader, const candidate& one, const facts& now) {
   if (!may_take(before, clock_now(), changed)) return;
   // A new incident starts with a clean count; a claim that ran out counts when it is taken over, and so does a retry
   // at which who was named did not look. After a verdict, that may only be the backlog of a busy host.
+  // ql3 supervise sends the verdict running as a retry with that note.
   std::int32_t count = changed ? 0 : before.control.failure_count;
   bool const is_overdue =
       before.control.st == state::retry && before.owner && !is_next_owner(*before.owner, request_.owner);
-  if (is_overdue && !changed && !has_new_evidence(before) && !ended_with_verdict(before)) {
+  bool const was_running = says_running(before.detail.value_or(""));
+  if (is_overdue && !changed && !was_running && !has_new_evidence(before) && !ended_with_verdict(before)) {
     count = add_failure(count);
-    if (exhausted(count, from.max_failures) && !says_running(before.detail.value_or("")))
+    if (exhausted(count, from.max_failures))
       return park_job(before, count, before.detail.value_or("the preferred supervisor did not check the job"));
   }
   if (before.control.st == state::claimed && !changed) {
