@@ -131,14 +131,6 @@ CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
       ->type_name("NAME");
 }
 
-bool statements_work(const DatabaseOptions& database, const std::string& kind) {
-  inspect::QueueReader reader(connection_to(database));
-  const inspect::QueueSnapshot queues = reader.queues();
-  return std::ranges::all_of(queues, [&](const presets::Queue& queue) {
-    return queue.settings.kind != kind || findings::check_statements(reader, queue);
-  });
-}
-
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   app.add_option("--preset", into.preset,
                  fmt::format("attach a supported queue, after showing a summary: {}",
@@ -225,8 +217,9 @@ Run declare_attach(CLI::App& app) {
       watch::advise_after_setup(connection);
       watch::warn_of_lost_dumps(connection);
     }
-    return static_cast<int>(!kind || statements_work(options->database, *kind) ? done
-                                                                               : not_converged);
+    const bool is_sound =
+        !kind || findings::check_statements(connection_to(options->database), {*kind});
+    return static_cast<int>(is_sound ? done : not_converged);
   };
 }
 

@@ -64,7 +64,8 @@ void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& qu
     found.push_back(warning(
         "trigger_path",
         fmt::format(
-            R"(trigger "{}" may fail every requeue: it names "{}" without the schema "{}", which {})",
+            R"(trigger "{}" may fail every requeue: it names "{}" without the schema "{}", )"
+            "which {}",
             inspect::text_of(row, "trigger"), inspect::text_of(row, "object"),
             inspect::text_of(row, "schema"),
             is_shared ? "ql3 does not search because another role can create objects there"

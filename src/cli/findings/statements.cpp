@@ -1,5 +1,6 @@
 #include "cli/findings/statements.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -82,6 +83,16 @@ bool check_statements(inspect::QueueReader& reader, const presets::Queue& queue)
               error.what());
   }
   return is_sound;
+}
+
+bool check_statements(const ConnectionOptions& database, const std::vector<std::string>& kinds) {
+  inspect::QueueReader reader(database);
+  bool are_sound = true;
+  for (const presets::Queue& queue : reader.queues()) {
+    const bool is_wanted = kinds.empty() || std::ranges::count(kinds, queue.settings.kind) > 0;
+    if (is_wanted && !check_statements(reader, queue)) are_sound = false;
+  }
+  return are_sound;
 }
 
 }  // namespace ql3::cli::findings

@@ -1,6 +1,7 @@
 // Finds a statement of --then or --then-failed that would block the next recovery.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "cli/findings/finding.hpp"
@@ -13,5 +14,7 @@ std::vector<Finding> examine_statements(inspect::QueueReader& reader, const pres
 
 // For the end of a setup: logs those findings, and returns whether none is a failure.
 bool check_statements(inspect::QueueReader& reader, const presets::Queue& queue);
+// The same for these kinds, or for all if there is none. Throws StoreError.
+bool check_statements(const ConnectionOptions& database, const std::vector<std::string>& kinds);
 
 }  // namespace ql3::cli::findings

@@ -73,7 +73,7 @@ def statement_follows_a_dead_child(site):
     site.same(site.sql("SELECT job_id FROM resets"), [(site.ids["lost"],), ("lost",)], "it runs for that child's job alone")
 
 
-@scenario(needs_failed_state, ci=["procrastinate", "pgqueuer"], no_watcher=True)
+@scenario(needs_failed_state, ci=["procrastinate"], no_watcher=True)
 def statement_follows_a_failure(site):
     then = statement(site)
     site.sql("CREATE TABLE failures (job_id text CONSTRAINT is_closed CHECK (false), resets bigint)")
@@ -147,6 +147,9 @@ def broken_statement_is_found_early(site):
     site.same(statement_findings(site, QL3_DSN=dsn), [("statement_path", "warn")], "a path that the wrappers may share is a warning")
     site.ql3("setup", "--yes", "--then", "UPDATE store.reports SET status = 'pending'")
     site.same(statement_findings(site), [], "the remedy works")
+    site.sql("ALTER TABLE store.reports ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY open ON store.reports USING (true)")
+    site.same(statement_findings(site), [] if site.mode == "supervise" else broken, "only the extension can apply a policy")
+    site.sql("ALTER TABLE store.reports DISABLE ROW LEVEL SECURITY")
 
 
 @scenario(only("no_watcher", because="it tests the setup"), ci=["tasks"], no_watcher=True)

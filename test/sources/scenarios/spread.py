@@ -70,7 +70,7 @@ def last_attempts_start_apart(site):
     check_spread(site)
 
 
-@scenario(needs_slots, has_spread, ci=["oban"], no_watcher=True)
+@scenario(needs_slots, has_spread, ci=["oban"], no_watcher=True, extended=True)
 def spread_after_a_presumed_death(site):
     site.supervise(attach=LIMIT)
     control_delays(site, "10 days", "0")

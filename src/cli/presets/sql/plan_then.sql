@@ -2,10 +2,15 @@
 -- A column hides a variable, so the others begin with "ql3_".
 CREATE OR REPLACE FUNCTION ql3_home.plan_then(
   ql3_option text, ql3_trusts_session boolean, OUT ql3_error text, OUT ql3_is_checked boolean, OUT ql3_path text)
-LANGUAGE plpgsql SET search_path = @search_path@ SET lock_timeout = '100ms' SET jit = off AS $$
+LANGUAGE plpgsql SET search_path = @search_path@ SET lock_timeout = '100ms' SET jit = off SET row_security = off AS $$
 #variable_conflict use_column
 BEGIN
   ql3_is_checked := true;
+  -- The extension applies the policies of the application's tables. Wrappers and watchers raise an error instead.
+  IF EXISTS (SELECT FROM pg_catalog.pg_extension WHERE extname OPERATOR(pg_catalog.=) 'ql3')
+     AND NOT EXISTS (SELECT FROM ql3_home.recovery) THEN
+    SET LOCAL row_security = on;
+  END IF;
   ql3_path := ql3_home.enter_path(ql3_home.private_path(ql3_trusts_session));
   DECLARE
     @then_variables@
