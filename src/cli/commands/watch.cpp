@@ -11,6 +11,7 @@
 
 #include "cli/database_name.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/findings/statements.hpp"
 #include "cli/inspect/reader.hpp"
 #include "cli/log.hpp"
 #include "cli/notify/receiver.hpp"
@@ -203,7 +204,10 @@ std::optional<FoundQueues> find_queues(const WatchOptions& options) {
     upgrade_shared_objects(options.setup);
   }
   const std::vector<SourceName> sources = set_up_sources(options.setup, bridged);
-  return sources.empty() ? std::nullopt : std::optional(FoundQueues{bridged, sources});
+  if (sources.empty()) return std::nullopt;
+  // This only logs, because a broken statement must not keep the other queues unwatched.
+  findings::check_statements(connection_to(options.setup.database), options.setup.kinds);
+  return FoundQueues{bridged, sources};
 }
 
 // The events would otherwise be missed in silence.
