@@ -25,4 +25,4 @@
 -- Timeout: db-scheduler still restarts a live execution that misses its heartbeats.
 -- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one
 -- with CancelDeadExecution, unless you exclude it:
---   ql3 attach --preset db-scheduler --running "picked AND task_name <> 'NAME'"
+--   ql3 setup --preset db-scheduler --running "picked AND task_name <> 'NAME'"

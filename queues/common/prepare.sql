@@ -42,6 +42,6 @@ BEGIN
     RAISE insufficient_privilege USING
       MESSAGE = format('cannot transfer ql3''s objects to role %I, which owns the job table', owner),
       DETAIL = SQLERRM,
-      HINT = 'Repeat the command as a superuser or as a member of both roles, or use REASSIGN OWNED.';
+      HINT = 'That needs a superuser, or a member of both roles. "ql3 doctor" prints the steps.';
   END;
 END $$;

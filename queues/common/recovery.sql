@@ -89,7 +89,7 @@ BEGIN
     END IF;
   END LOOP;
   RAISE object_not_in_prerequisite_state
-    USING MESSAGE = format('kind %s is not registered; repair it with: ql3 setup', job_kind);
+    USING MESSAGE = format('kind %s is not registered; repair it with: %s', job_kind, ql3_given.repair());
 END $$;
 
 -- The loss of ql3's schema takes the row above with it. Its repair chooses the wrappers, unless a watcher

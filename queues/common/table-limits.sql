@@ -84,7 +84,7 @@ BEGIN
   IF broken IS NOT NULL THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('no worker could take the job again, because %s', broken),
-      HINT = 'End the job or raise its limit. To fail such jobs, attach the table with --fail and --fail-when.';
+      HINT = 'End the job or raise its limit. To fail such jobs, pass --fail and --fail-when to ql3 setup.';
   END IF;
 END $$;
 

@@ -14,7 +14,7 @@ BEGIN
               WHERE inhparent = jobs AND NOT child.relispartition) THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('other tables inherit from %s, and its key does not cover them', jobs),
-      HINT = 'Attach each of those tables, or use declarative partitioning.';
+      HINT = 'Set up each of those tables, or use declarative partitioning.';
   END IF;
   IF EXISTS (SELECT FROM pg_trigger JOIN pg_proc AS f ON f.oid = tgfoid
               WHERE tgrelid IN (SELECT jobs UNION SELECT relid FROM pg_partition_tree(jobs))

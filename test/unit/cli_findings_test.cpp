@@ -81,7 +81,7 @@ TEST_F(WorkerFindings, OnlyAnOwnTableGetsTheAdviceForRecorders) {
   queue.fleet.wrappers.clear();
   queue.fleet.takers = {{"app", "api", "", 8, false, "", 0}};
   EXPECT_EQ(workers().at(0).fix.find("--worker"), std::string::npos);
-  queue.fleet.attach_command = "ql3 attach --kind jobs";
+  queue.fleet.own_table_kind = "jobs";
   EXPECT_NE(workers().at(0).fix.find("--worker"), std::string::npos);
 }
 
@@ -225,8 +225,9 @@ TEST(SetupFindings, AdviceNamesTheMissingProcess) {
   const auto fix = [](RecoveryFacts facts) {
     return examine_recovery("mail", {}, {}, facts).at(0).fix;
   };
-  EXPECT_TRUE(fix({}).starts_with("start ql3 supervise"));
-  EXPECT_TRUE(fix({.needs_watcher = true}).starts_with("start ql3 watch"));
+  EXPECT_TRUE(fix({}).ends_with("ql3 setup --kind mail"));
+  EXPECT_TRUE(fix({.is_in_control = true}).starts_with("start ql3 supervise"));
+  EXPECT_TRUE(fix({.needs_watcher = true, .is_in_control = true}).starts_with("start ql3 watch"));
   EXPECT_TRUE(fix({.needs_watcher = true, .has_any_watcher = true}).starts_with("restart"));
 }
 

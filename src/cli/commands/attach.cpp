@@ -123,20 +123,12 @@ int detach(DetachOptions options) {
   return done;
 }
 
-CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
-  return app.add_option("--schema", into, "schema of the queue's tables (default: detected)")
-      ->check([](const std::string& name) -> std::string {
-        return name.empty() || name.size() > 63 ? "a schema name has 1 to 63 bytes" : "";
-      })
-      ->type_name("NAME");
-}
-
 void add_preset_options(CLI::App& app, presets::AttachRequest& into) {
   app.add_option("--preset", into.preset,
                  fmt::format("attach a supported queue, after showing a summary: {}",
                              fmt::join(presets::preset_names(), ", ")))
       ->type_name("NAME");
-  add_queue_schema(app, into.schema);
+  presets::add_queue_schema(app, into.schema);
   app.add_option(
          "--kind", into.kind,
          "kind of the queue's jobs (default: the preset's or table's name; for a second queue, "
@@ -232,7 +224,7 @@ const Command detach_command(
     {DatabaseUrl::fallback_for_jobs, UnderWatch::unregister}, [](CLI::App& app) -> Run {
       const auto options = std::make_shared<DetachOptions>();
       app.add_option("KIND", options->request.kind, "the kind")->required();
-      add_queue_schema(app, options->request.schema);
+      presets::add_queue_schema(app, options->request.schema);
       presets::add_lock_limits(app, options->request.locks);
       app.footer("Example:\n  ql3 detach river");
       add_dry_run(app, options->request.dry_run);

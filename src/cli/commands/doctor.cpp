@@ -78,7 +78,7 @@ void print_diagnosis_text(findings::Report report, const std::string& dsn, bool 
   const std::string assumptions = is_verbose ? "" : findings::assumptions_text(report.findings);
   if (!is_verbose) report.findings = findings::with_workers_grouped(report.findings);
   for (findings::Finding& finding : report.findings) {
-    if (finding.subject.empty() && report.kinds.size() > 1) finding.subject = finding.kind;
+    if (report.kinds.size() > 1 && !finding.kind.empty()) finding.subject = finding.heading();
     if (!finding.title.empty()) finding.subject.clear();
   }
   const std::vector<findings::Finding> shown =

@@ -7,6 +7,7 @@
 
 #include "cli/command.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/findings/repair.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/history.hpp"
@@ -52,6 +53,19 @@ Briefing brief_delayed_job(oncall::JobStore& store, const oncall::DelayedJob& jo
   return briefing;
 }
 
+// The preset's own error advises a repair, which this would make fail.
+std::optional<std::string> obstacle_to(const std::string& kind) {
+  std::optional<std::string> text;
+  oncall::QueueFacts* const facts = oncall::queue_facts();
+  if (facts == nullptr) return text;
+  facts->read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
+    const std::optional<findings::Finding> found = findings::find_repair_obstacle(reader, queue);
+    if (found && found->severity == findings::Severity::fail)
+      text = found->text + "; ql3 doctor prints the remedy";
+  });
+  return text;
+}
+
 Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   std::optional<oncall::Job> job;
   try {
@@ -59,7 +73,8 @@ Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::unknown_kind && error.code() != StoreCode::not_possible) throw;
     return {options.id,
-            fmt::format("Job {} cannot be checked: {}.", options.id, error.server().message),
+            fmt::format("Job {} cannot be checked: {}.", options.id,
+                        obstacle_to(options.kind).value_or(error.server().message)),
             {},
             {},
             true};
@@ -78,7 +93,7 @@ Briefing brief_job(oncall::JobStore& store, const ExplainOptions& options) {
                      {"run", job->run_id},
                      {"evidence", cause_of(*job)},
                      {"checked", oncall::ago(job->check_age)}},
-                    suggestions_for(*job)};
+                    store.suggest(*job)};
   if (!job->wrapper_host.empty()) briefing.evidence.emplace_back("host", job->wrapper_host);
   if (const std::string own = own_record_text(*job); !own.empty())
     briefing.evidence.emplace_back("queue", own);

@@ -2,11 +2,12 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
@@ -68,13 +69,46 @@ void print_found(const TargetOptions& options, const std::vector<oncall::Target>
   std::fflush(stdout);  // before the question
 }
 
+// --all covers only one state, which the job of a worker that is known to be alive may lack.
+void report_unparked(oncall::JobStore& store, const TargetOptions& options,
+                     const std::vector<oncall::Target>& selected) {
+  constexpr std::size_t named_max = 3;
+  std::set<std::string> seen;
+  for (const oncall::Target& each : selected) seen.insert(each.id);
+  const auto report = [&](const auto& jobs, const std::string& selector) {
+    std::vector<std::string> ids;
+    for (const auto& job : jobs) {
+      if (seen.insert(job.id).second) ids.push_back(printable(job.id));
+    }
+    if (ids.empty()) return;
+    log::warn("this leaves {}{} unparked ({}{}); {}",
+              jobs.size() == page_size_max ? "at least " : "",
+              oncall::counted(std::ssize(ids), "job"),
+              fmt::join(std::span(ids).first(std::min(ids.size(), named_max)), ", "),
+              ids.size() > named_max ? " and others" : "", selector);
+  };
+  for (const char* const state : {"available", "claimed", "retry"}) {
+    if (state == options.state) continue;
+    report(store.select(state, options.matching, page_size_max),
+           fmt::format("--state {} selects those", state));
+  }
+  if (!options.matching.empty() || std::ssize(selected) == options.limit) return;
+  report(store.list({.state = "alive", .limit = page_size_max, .with_details = false}),
+         "their workers are alive, so park each by its ID");
+}
+
 // Acts on the targets that the filter finds, at the versions they were found with. Done when each
 // answered the good word; those that changed meanwhile are stale.
 int act_on_many(oncall::JobStore& store, const TargetOptions& options, const TargetAct& what) {
   std::vector<oncall::Target> found = store.select(options.state, options.matching, options.limit);
+  try {
+    if (&what == &parking) report_unparked(store, options, found);
+  } catch (const StoreError& error) {
+    log::warn("cannot see which jobs this leaves unparked: {}", error.what());
+  }
   if (found.empty()) {
     print_found(options, found);
-    log::info("no matching job of kind {} is {}", options.kind, options.state);
+    log::info("no job of kind {} matches --state {}", options.kind, options.state);
     return done;
   }
   // A person sees which before the question.

@@ -192,6 +192,11 @@ int requeue_jobs(const RequeueOptions& options) {
     throw;
   }
   print_requeue_results(items, options);
+  const auto failed = std::ranges::find(items, "failed", &Requeue::result);
+  if (failed != items.end() && store.is_paused(failed->job.id)) {
+    log::warn("end the pause first: {}",
+              command_line(oncall::resume_suggestion(options.kind), options.database.dsn));
+  }
   if (std::ranges::count(items, "in_doubt", &Requeue::result) > 0) return unreachable;
   const bool complete = std::all_of(items.begin(), items.end(), [&](const Requeue& item) {
     return item.is_eligible() || item.result == "requeued" ||

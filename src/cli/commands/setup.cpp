@@ -1,17 +1,24 @@
-// ql3 setup: the setup of ql3 watch alone, after which the workers' wrappers recover a new queue.
+// ql3 setup: installs, changes and repairs queues. The wrappers recover a new one, and any other
+// keeps its party.
 #include <algorithm>
 #include <memory>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
 
+#include "cli/control/ownership.hpp"
 #include "cli/control/watchers.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/findings/installation.hpp"
+#include "cli/findings/repair.hpp"
 #include "cli/findings/statements.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
+#include "cli/presets/attach_options.hpp"
 #include "cli/presets/script.hpp"
 #include "cli/presets/table/catalog.hpp"
+#include "cli/remedy.hpp"
+#include "cli/watch/selection.hpp"
 #include "cli/watch/setup_options.hpp"
 #include "cli/watch/upgrade.hpp"
 
@@ -24,10 +31,10 @@ std::string recoverer_text(Connection& connection, const SourceName& source) {
   if (source.schema.empty()) return "and a supervisor of the extension recovers it";
   if (!source.is_preset) return "and only ql3 watch can recover a custom view";
   if (latest_report(connection, source).empty()) {
-    return "but its watcher is not running, so nothing recovers it; start ql3 watch, or run "
-           "ql3 setup --no-watcher";
+    return "but its watcher is not running, so nothing recovers it; start ql3 watch, or " +
+           handover_advice(source.kind);
   }
-  return "and ql3 watch recovers it; to do without, stop that and run ql3 setup --no-watcher";
+  return "and ql3 watch recovers it; to do without, stop that, and " + handover_advice(source.kind);
 }
 
 void log_findings(const std::vector<findings::Finding>& found) {
@@ -39,7 +46,7 @@ void log_findings(const std::vector<findings::Finding>& found) {
 void warn_about_queue(inspect::QueueReader& reader, const presets::Queue& queue,
                       const SourceName& source) {
   if (source.by_wrappers() && queue.settings.restart_stalled.count() != 0) {
-    log::warn("{}: --restart-stalled has no effect until ql3 watch runs", source.kind);
+    log::warn("{}: --restart-stalled has no effect until you {}", source.kind, takeover_advice);
   }
   try {
     log_findings(findings::examine_job_table(reader, queue));
@@ -48,11 +55,26 @@ void warn_about_queue(inspect::QueueReader& reader, const presets::Queue& queue,
   }
 }
 
+std::optional<findings::Finding> obstacle_of(inspect::QueueReader& reader,
+                                             const presets::Queue& queue) {
+  try {
+    return findings::find_repair_obstacle(reader, queue);
+  } catch (const StoreError& error) {
+    log::warn("{}: cannot check its options: {}", queue.settings.kind, error.what());
+    return std::nullopt;
+  }
+}
+
 // Why the queue is not protected, or an empty string. The options of --table are lost with ql3's
 // schema.
 std::string remaining_damage(inspect::QueueReader& reader, const presets::Queue* queue,
                              const SourceName& source) {
   if (queue != nullptr) {
+    if (const std::optional<findings::Finding> obstacle = obstacle_of(reader, *queue)) {
+      if (obstacle->severity == findings::Severity::fail)
+        return obstacle->text + "; " + obstacle->fix;
+      log_findings({*obstacle});
+    }
     const presets::Damage damage = reader.damage(*queue);
     return damage.is_harmless ? "" : damage.text;
   }
@@ -67,7 +89,8 @@ bool is_requested(Connection& connection, const SetupRequest& request,
                   const presets::Queue* queue) {
   const std::string& table = request.queue.table.name;
   return table.empty() ||
-         (queue != nullptr && queue->table_oid == presets::find_table(connection, table, "").oid);
+         (queue != nullptr &&
+          queue->table_oid == presets::find_table(connection, table, request.queue.schema).oid);
 }
 
 // Returns false if one of the requested queues is damaged, or has a broken statement.
@@ -105,14 +128,64 @@ bool report_outcome(const SetupRequest& request, std::vector<SourceName> sources
   return is_complete;
 }
 
+std::vector<presets::Queue> installed_queues(Connection& connection, const SetupRequest& request) {
+  std::vector<presets::Queue> queues = presets::detect_queues(connection);
+  std::erase_if(queues, [](const presets::Queue& each) { return each.installed_revision == 0; });
+  return selected_queues(std::move(queues), request);
+}
+
+// Nothing else can be set up before a change of owner is complete. Returns whether one is not.
+bool print_transfer(const SetupRequest& request) {
+  if (selects_one_table(request) || !request.view.empty()) return false;
+  Connection connection(connection_to(request.database));
+  for (const presets::Queue& queue : installed_queues(connection, request)) {
+    const std::optional<OwnerChange> change = find_owner_change(connection, queue);
+    // Any role can create objects that look like ql3's, so the user must name such a queue.
+    if (!change || change->allows_superuser || (!change->is_certain && request.kinds.empty()))
+      continue;
+    fmt::print("{}", transfer_script(connection, *change, presets::detect_queues(connection)));
+    return true;
+  }
+  return false;
+}
+
+// The error of a failed setup may be a mere consequence, so these come first.
+void log_obstacles(const SetupRequest& request) {
+  try {
+    inspect::QueueReader reader(connection_to(request.database));
+    for (const presets::Queue& queue : installed_queues(reader.connection(), request)) {
+      if (const auto obstacle = obstacle_of(reader, queue))
+        log::error("{}: {}; {}", obstacle->kind, obstacle->text, obstacle->fix);
+    }
+  } catch (const std::exception& error) {
+    log::write(log::Rank::debug, error.what());
+  }
+}
+
+std::vector<SourceName> install_queues(const SetupRequest& request) {
+  check_selection(request);
+  if (request.consent.dry_run && print_transfer(request)) return {};
+  reject_published_tables(request);
+  try {
+    return set_up_sources(request, true);
+  } catch (const StoreError& error) {
+    if (!error.retryable()) log_obstacles(request);
+    throw;
+  } catch (const std::invalid_argument&) {
+    log_obstacles(request);
+    throw;
+  }
+}
+
 int set_up_queues(const SetupOptions& options) {
-  const SetupRequest request = options.resolved();
+  SetupRequest request = options.resolved();
+  // A script without --yes must not meet a question about an intact queue.
+  request.reinstalls = !request.kinds.empty() && !selects_one_table(request) &&
+                       !request.takes_from_watcher && !request.consent.dry_run &&
+                       (request.consent.yes || isatty(STDIN_FILENO) != 0);
   std::vector<SourceName> sources;
   log::suppress_repeats();
-  const bool has_run = set_up_when_possible(options, [&] {
-    reject_published_tables(request);
-    sources = set_up_sources(request, true);
-  });
+  const bool has_run = set_up_when_possible(options, [&] { sources = install_queues(request); });
   if (has_run && request.consent.dry_run) return done;
   if (!has_run || sources.empty() || !require_current_shared_objects(request, sources) ||
       !report_outcome(request, sources)) {
@@ -126,24 +199,31 @@ Run declare_setup(CLI::App& app) {
   const auto options = std::make_shared<SetupOptions>();
   options->request.is_standalone = true;
   add_setup_options(app, *options);
-  app.add_option("--kind", options->request.kinds,
-                 "set up only this queue, or give --table or --view this name")
-      ->check(blank_fault)
-      ->allow_extra_args(false)
-      ->type_name("KIND");
   app.add_flag("--no-watcher", options->request.takes_from_watcher,
                "let the wrappers recover a queue that ql3 watch has taken over; stop that first")
       ->excludes("--view");
   group_advanced_options(app);
+  app.add_option("--kind", options->request.kinds,
+                 "set up, change or repair only this queue; or the name of a new one")
+      ->check(blank_fault)
+      ->allow_extra_args(false)
+      ->type_name("KIND");
+  app.add_option("--preset", options->request.queue.preset,
+                 fmt::format("set up only this library; with --table, its table has that name: {}",
+                             fmt::join(presets::preset_names(), ", ")))
+      ->check(blank_fault)
+      ->excludes("--view")
+      ->type_name("NAME");
+  presets::add_queue_schema(app, options->request.queue.schema)->excludes("--view");
   app.footer(
       "It is safe to repeat, as in the migration step of a deploy.\n"
       "Example: DATABASE_URL=postgres://app@db.example.com/app ql3 setup");
   return [options] { return set_up_queues(*options); };
 }
 
-const Command setup_command(Group::first_day, "setup",
-                            "find the job queue, and install or upgrade ql3's objects for it",
-                            {DatabaseUrl::preferred, UnderWatch::direct}, declare_setup);
+const Command setup_subcommand(Group::first_day, "setup",
+                               "find the job queue, and install or upgrade ql3's objects for it",
+                               {DatabaseUrl::preferred, UnderWatch::direct}, declare_setup);
 
 }  // namespace
 

@@ -256,6 +256,11 @@ int status(const StatusOptions& given) {
   if (stores.control() != nullptr) {
     look_at_control(connection, options.json ? oldest_live_jobs(reading, report) : LiveJobs(),
                     seen);
+    // A watcher keeps healthy jobs out of its control database.
+    for (const auto& [kind, counts] : report.overview.kinds) {
+      if (counts.unmirrored > 0 && counts.jobs.at("alive") > 0)
+        seen.kinds[kind].alive = static_cast<int>(counts.jobs.at("alive"));
+    }
   }
   if (!seen.sources) seen.writable = is_writable(reading);
   for (stores::SharedStore& store : stores.shared())

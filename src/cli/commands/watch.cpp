@@ -17,6 +17,7 @@
 #include "cli/notify/receiver.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/readiness.hpp"
+#include "cli/remedy.hpp"
 #include "cli/supervise/metrics.hpp"
 #include "cli/supervise/reporter.hpp"
 #include "cli/supervise/supervise.hpp"
@@ -90,9 +91,9 @@ void take_over(const WatchOptions& options, const std::vector<std::string>& kind
     if (std::ranges::count(kinds, source.kind) == 0) continue;
     take_from_wrappers(queue, source);
     log::warn(
-        "{}: from now on only a watcher recovers this queue; \"ql3 setup --no-watcher\" returns it "
+        "{}: from now on only a watcher recovers this queue; \"{}\" returns it "
         "to the wrappers",
-        source.kind);
+        source.kind, setup_command(source.kind, "--no-watcher"));
   }
 }
 

@@ -10,6 +10,10 @@ void note_routing(std::string typed_dsn);
 
 bool is_routed();
 
+// The watcher has not copied the command's jobs, so its server may lack one that is running.
+void note_silent_watcher();
+bool is_watcher_silent();
+
 // The value of --dsn before it was routed.
 std::string typed_dsn(const std::string& dsn);
 

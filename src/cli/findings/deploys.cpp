@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/wording.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -46,7 +47,7 @@ std::vector<Finding> examine_deploys(const std::string& kind, std::int64_t spara
   return {warning("failed_by_deploy",
                   fmt::format("in the last 7 days, a shutdown used up the last attempt of {}",
                               oncall::counted(sparable_jobs, "job")),
-                  "pass --spare-deploys to ql3 setup")
+                  "run " + setup_command(kind, "--spare-deploys"))
               .of(kind)};
 }
 
@@ -86,7 +87,8 @@ std::vector<Finding> examine_restarts(const std::string& kind, const RestartFact
   report(facts.restarted_workers, restarted);
   report(facts.restartable_queues,
          warning("worker_stalled", "a live worker of this queue has stopped fetching",
-                 "restart it; ql3 watch --restart-stalled 5m does that automatically"));
+                 "restart it; ql3 watch --restart-stalled 5m does that automatically, and then "
+                 "recovers the queue instead of the wrappers"));
   return found;
 }
 

@@ -106,7 +106,7 @@ SELECT ARRAY(SELECT client_name FROM @home@.@prefix@_takers
 
 void add_table_writers(inspect::QueueReader& reader, const presets::Queue& queue, Fleet& fleet) {
   constexpr int first_revision_with_inserters = 6;
-  fleet.attach_command = presets::repair_command(queue);
+  fleet.own_table_kind = queue.settings.kind;
   if (queue.installed_revision < first_revision_with_inserters) return;
   const nlohmann::json row = reader.rows(queue, table_writers_query).at(0);
   fleet.inserters = row.at("inserters").get<std::set<std::string>>();

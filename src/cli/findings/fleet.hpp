@@ -66,7 +66,7 @@ struct Fleet {
   std::string schema;         // the queue's
   bool reads_names = false;   // there is no trigger, and the takers are the names in the job table
   // Only for a table of the application's own, with triggers:
-  std::string attach_command = {};
+  std::string own_table_kind = {};
   std::set<std::string> inserters =
       {};                      // tags that have inserted running rows without --inserter-runs
   bool hands_jobs_on = false;  // jobs have ended, but none through the process that took it

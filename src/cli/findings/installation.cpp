@@ -12,6 +12,7 @@
 #include "cli/presets/placement.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/statements.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -99,7 +100,7 @@ void add_unrecorded_jobs(inspect::QueueReader& reader, const presets::Queue& que
           "ql3 could not record the worker of {}, such as job {}, and would not notice its death",
           oncall::counted(jobs, "running job"), inspect::text_of(row, "id")),
       "let such jobs finish, or have them listed as unknown with " +
-          presets::repair_command(queue)));
+          setup_command(queue.settings.kind)));
 }
 
 // Gathers one remedy for all schemas, because a part of it would leave the hole open.

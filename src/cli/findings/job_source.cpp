@@ -1,6 +1,7 @@
 #include "cli/findings/job_source.hpp"
 
 #include "cli/oncall/job_details.hpp"
+#include "cli/stores/extension_store.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::findings {
@@ -23,6 +24,29 @@ std::vector<oncall::Job> JobSource::list(const std::string& kind, oncall::JobFil
 std::optional<oncall::Job> JobSource::find(const std::string& kind, const std::string& id) {
   const std::vector<oncall::Job> jobs = list(kind, {.id = id});
   return jobs.empty() ? std::nullopt : std::optional(jobs.front());
+}
+
+std::vector<oncall::Target> JobSource::unlisted_parks(const std::string& kind,
+                                                      const oncall::KindCounts& counts) {
+  constexpr int outlived_max = 1'000;
+  const int listed = static_cast<int>(counts.jobs.at("parked"));
+  std::vector<oncall::Target> parks;
+  try {
+    if (const auto found = shared_.find(kind); found != shared_.end()) {
+      parks = found->second.select("manual", {}, listed + outlived_max);
+    } else if (control_ != nullptr && !counts.leaves_jobs_out) {
+      parks = stores::ExtensionStore(*control_, kind).select("manual", {}, listed + outlived_max);
+    }
+    if (std::ssize(parks) <= listed) return {};
+    std::set<std::string> running;
+    for (const oncall::Job& job : list(kind, {.state = "parked"})) running.insert(job.id);
+    std::erase_if(parks, [&](const oncall::Target& each) { return running.contains(each.id); });
+  } catch (const StoreError& error) {
+    // The runtime profile does not cover the view of parked jobs.
+    if (error.code() != StoreCode::not_possible && error.code() != StoreCode::denied) throw;
+    return {};
+  }
+  return parks;
 }
 
 std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) {

@@ -23,6 +23,9 @@ class JobSource {
   std::vector<oncall::DelayedJob> delayed_jobs(const std::string& kind) {
     return oncall::read_delayed_jobs(&facts_, kind);
   }
+  // Up to a thousand parked jobs that the source no longer lists.
+  std::vector<oncall::Target> unlisted_parks(const std::string& kind,
+                                             const oncall::KindCounts& counts);
   std::optional<std::string> invalid_row(const watch::SourceName& name) {
     return watch::find_invalid_row(queue_, name);
   }

@@ -242,6 +242,49 @@ void add_example(Finding& finding, JobSource& source) {
   }
 }
 
+// A pause rejects every requeue.
+void resume_first(Finding& finding) {
+  if (!finding.remedy) return;
+  finding.fix = "before any requeue";
+  finding.remedy = oncall::resume_suggestion(finding.kind);
+}
+
+Finding outlived_parks_finding(const std::string& kind, const std::vector<oncall::Target>& parks) {
+  const oncall::Target& first = parks.front();
+  Finding finding = warning("park_outlived",
+                            fmt::format("the next run of job {} would not be recovered: {}",
+                                        first.id, first.detail),
+                            "to end that park")
+                        .of(kind);
+  finding.id = first.id;
+  finding.count = std::ssize(parks);
+  finding.title =
+      fmt::format("{} of kind {} {} not running", oncall::counted(finding.count, "parked job"),
+                  kind, finding.count == 1 ? "is" : "are");
+  finding.remedy = {{}, "release", {kind, first.id}, {"--reason", "its run has ended"}};
+  return finding;
+}
+
+// The source lists neither a job in its crash delay, which may be parked, nor one that has ended.
+void add_unlisted_jobs(const JobExamination& given, JobSource& source,
+                       std::vector<Finding>& found) {
+  std::vector<oncall::DelayedJob> delayed = source.delayed_jobs(given.kind);
+  std::vector<oncall::Target> outlived;
+  for (const oncall::Target& park : source.unlisted_parks(given.kind, given.counts)) {
+    if (std::erase_if(delayed, [&](const oncall::DelayedJob& job) { return job.id == park.id; }) ==
+        0) {
+      outlived.push_back(park);
+      continue;
+    }
+    found.push_back(titled("parked", given.kind, park.id,
+                           fmt::format("Delayed job {} of kind {} is parked", park.id, given.kind),
+                           park.detail));
+    found.back().state = "parked";
+  }
+  if (!delayed.empty()) found.push_back(delay_finding(given.kind, delayed));
+  if (!outlived.empty()) found.push_back(outlived_parks_finding(given.kind, outlived));
+}
+
 }  // namespace
 
 std::vector<Finding> examine_job_groups(const JobExamination& given) {
@@ -273,8 +316,8 @@ std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source
   for (const JobGroup& group : counts.groups) {
     if (awaits_turn(group, given)) found.push_back(turn_finding(group, kind));
   }
-  if (const auto delayed = source.delayed_jobs(kind); !delayed.empty())
-    found.push_back(delay_finding(kind, delayed));
+  if (counts.paused) std::ranges::for_each(found, resume_first);
+  add_unlisted_jobs(given, source, found);
   if (max_age && !counts.oldest.empty() && counts.oldest.front().age > max_age) {
     const oncall::Job& job = counts.oldest.front();
     found.push_back(

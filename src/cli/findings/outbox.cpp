@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/query.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -30,13 +31,13 @@ std::vector<Finding> examine_outbox(const std::string& kind, const LateEvents& l
                   oncall::counted(late.count, "event"), late.job);
   Finding finding =
       late.error.empty()
-          ? failure("undelivered_events", text + "; no delivery has ended",
-                    fmt::format("start ql3 watch with --on-recovery; or discard the events with: "
-                                "ql3 setup --kind {} --no-outbox",
-                                kind))
+          ? failure(
+                "undelivered_events", text + "; no delivery has ended",
+                "start ql3 watch --report-only with --on-recovery; or discard the events with: " +
+                    setup_command(kind, "--no-outbox"))
           : failure("undelivered_events",
                     fmt::format("{}; the receiver failed: {}", text, late.error),
-                    "correct the receiver, and ql3 watch --on-recovery will try again");
+                    "correct the receiver, and the watcher will try again");
   finding.id = late.job;
   finding.count = late.count;
   return {finding.of(kind)};

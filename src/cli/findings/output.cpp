@@ -86,7 +86,7 @@ void print_oldest_jobs(const oncall::Overview& overview, const std::string& dsn)
       if (!std::exchange(has_title, true)) fmt::print("oldest running jobs of kind {}\n", kind);
       fmt::print("  {:>11}  {:<9}  {}, {}\n", age_text(job), job.state, printable(name_of(job)),
                  printable(job.worker.brief()));
-      if (!stop && job.age >= long_job_seconds) stop = stop_suggestion(job);
+      if (!stop && !counts.paused && job.age >= long_job_seconds) stop = stop_suggestion(job);
     }
     if (stop) fmt::print("    if it is stuck: {}\n", command_line(*stop, dsn));
   }

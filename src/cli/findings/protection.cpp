@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/findings/workers.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -36,7 +37,7 @@ const char* basis_of(Proof proof) {
 }  // namespace
 
 std::string unless_recorder(const std::string& fix, const Fleet& fleet) {
-  if (fleet.attach_command.empty()) return fix;
+  if (fleet.own_table_kind.empty()) return fix;
   return fix +
          "; but if one process only records the jobs of others, as an API server does, leave it "
          "unwrapped, store each worker's QL3_WORKER in the row, and pass --worker and --started";
@@ -51,8 +52,8 @@ std::optional<Finding> unrecovered_rows_of(const Fleet& fleet) {
       (!fleet.inserters.empty() && fleet.takers.empty())) {
     return failure("inserted_running",
                    "a wrapped process inserts rows as running, and ql3 would not recover those",
-                   unless_recorder(fmt::format("if it executes them, run {} --inserter-runs",
-                                               fleet.attach_command),
+                   unless_recorder("if it executes them, run " +
+                                       setup_command(fleet.own_table_kind, "--inserter-runs"),
                                    fleet));
   }
   if (!fleet.hands_jobs_on) return std::nullopt;

@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/remedy.hpp"
+
 namespace ql3::cli::findings {
 
 namespace {
@@ -30,7 +32,31 @@ HAVING coalesce(pg_sequence_last_value(
    AND (pg_stat_get_tuples_deleted('@table@'::regclass::oid) > 0
         OR EXISTS (SELECT FROM @table@ WHERE (@waiting@) IS NOT TRUE)))";
 
+std::string unsupervised_fix(const std::string& kind, const Supervision& supervision,
+                             RecoveryFacts facts) {
+  if (supervision.party() == Party::none && !facts.is_in_control) {
+    if (!facts.needs_watcher || !facts.has_any_watcher) return restart_advice(Party::none, kind);
+    return restart_advice(Party::watcher, kind) + "; it looks for new queues only when it starts";
+  }
+  std::string fix = facts.needs_watcher || !facts.is_in_control
+                        ? "start ql3 watch, and keep it running"
+                        : restart_advice(Party::extension, kind);
+  // The extension keeps a queue until it is detached.
+  if (supervision.watched && supervision.watched->is_preset && !supervision.is_attached)
+    fix += "; or " + handover_advice(kind);
+  return fix;
+}
+
 }  // namespace
+
+Finding damage_finding(const std::string& kind, const presets::Damage& damage,
+                       const std::string& fix) {
+  if (damage.is_harmless) return warning("preset_damaged", damage.text, fix).of(kind);
+  Finding finding = failure("preset_damaged", damage.text, fix).of(kind);
+  finding.state = "unreadable";
+  finding.title = "Cannot read the source of " + kind;
+  return finding;
+}
 
 std::vector<Finding> examine_preset(const presets::Queue& queue, const presets::Damage& damage) {
   const std::string& kind = queue.settings.kind;
@@ -39,16 +65,11 @@ std::vector<Finding> examine_preset(const presets::Queue& queue, const presets::
     const std::string text = fmt::format(
         "the preset is outdated (revision {} of {}){}", queue.installed_revision,
         queue.preset.revision, is_blind ? ", so the workers of short jobs are not seen" : "");
-    const std::string fix = "run ql3 setup, or " + presets::repair_command(queue);
+    const std::string fix = "run " + setup_command(kind);
     return {advisory((is_blind ? failure : warning)("preset_outdated", text, fix).of(kind))};
   }
   if (damage.text.empty()) return {};
-  const std::string fix = "run " + presets::repair_command(queue);
-  if (damage.is_harmless) return {warning("preset_damaged", damage.text, fix).of(kind)};
-  Finding finding = failure("preset_damaged", damage.text, fix).of(kind);
-  finding.state = "unreadable";
-  finding.title = "Cannot read the source of " + kind;
-  return {finding};
+  return {damage_finding(kind, damage, "run " + setup_command(kind))};
 }
 
 std::int64_t read_unmatched_changes(inspect::QueueReader& reader, const presets::Queue& queue) {
@@ -66,7 +87,7 @@ std::vector<Finding> examine_running_option(const presets::Queue& queue,
       fmt::format("the table has had {} changes, but no row has matched --running \"{}\"",
                   unmatched_changes, queue.settings.table->options.running);
   const std::string fix =
-      fmt::format("correct it with {} --running CONDITION", presets::repair_command(queue));
+      "correct it with " + setup_command(queue.settings.kind, "--running CONDITION");
   return {advisory(failure("running_never_matched", text, fix).of(queue.settings.kind))};
 }
 
@@ -88,18 +109,13 @@ std::vector<Finding> examine_recovery(const std::string& kind, const oncall::Kin
     if (!supervision.watcher_fault.empty()) {
       finding.text += "; the last watcher reported: " + supervision.watcher_fault;
     }
-    finding.fix = fmt::format("start ql3 {}, and keep it running",
-                              facts.needs_watcher ? "watch" : "supervise");
-    if (facts.needs_watcher && facts.has_any_watcher && !supervision.watched) {
-      finding.fix = "restart ql3 watch with --yes; it looks for new queues only when it starts";
-    } else if (supervision.watched && supervision.watched->is_preset) {
-      finding.fix +=
-          "; or let the wrappers recover the queue: ql3 setup --no-watcher --kind " + kind;
-    }
+    finding.fix = unsupervised_fix(kind, supervision, facts);
+    if (supervision.party() == Party::none && !facts.has_any_watcher && !facts.is_in_control)
+      finding.title = "Nothing recovers " + kind;
   }
   if (counts.paused) {
-    report("paused", "Recovery is paused for ", *counts.paused).next = {
-        {}, "resume", {kind}, {"--reason", "the pause is over"}};
+    report("paused", "Recovery is paused for ", *counts.paused).next =
+        oncall::resume_suggestion(kind);
   }
   if (counts.awaits_probe) {
     report("unreadable", "Cannot see the probe's results for ",
@@ -111,7 +127,7 @@ std::vector<Finding> examine_recovery(const std::string& kind, const oncall::Kin
   if (counts.unreadable) {
     if (facts.is_damaged) return found;
     Finding& finding = report("unreadable", "Cannot read the source of ", *counts.unreadable);
-    if (facts.has_control) finding.next = {{}, "ready", {}};
+    if (facts.has_control && !supervision.by_wrappers()) finding.next = {{}, "ready", {}};
   } else if (counts.capped && !facts.is_in_control) {
     found.push_back(warning("jobs_capped", "only the oldest running jobs were checked",
                             "run ql3 status, which checks more")
@@ -126,7 +142,7 @@ std::vector<Finding> examine_custom_source(const std::string& kind, const Superv
   std::vector<Finding> found = {
       warning("custom_source",
               "this is a custom source, so its waiting jobs and idle workers are not checked",
-              "to check them, attach its table with --table")
+              "to check them, set up its table with --table")
           .of(kind)};
   found.front().is_advisory = !needs_waiting_jobs;
   std::set<std::string> names;

@@ -9,6 +9,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/statements.hpp"
+#include "cli/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {
@@ -34,7 +35,7 @@ std::optional<Finding> examine_statement(inspect::QueueReader& reader, const pre
                                          const std::string& option) {
   const bool has_own_path = presets::has_own_search_path(reader.connection());
   const std::string command =
-      fmt::format("{} {} STATEMENT", presets::repair_command(queue), option);
+      setup_command(queue.settings.kind, fmt::format("{} STATEMENT", option));
   StatementPlan plan = plan_statement(reader, queue, option, !has_own_path);
   if (plan.error.empty()) return std::nullopt;
   // The statement works where the whole application has its search path in DATABASE_URL.

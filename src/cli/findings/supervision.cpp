@@ -29,7 +29,8 @@ void add_verdict(Supervision& supervision, const std::string& identity, const st
 }
 
 void read_supervisors(Connection& connection, std::map<std::string, Supervision>& kinds) {
-  for (const Row& row : fetch(connection, "SELECT kind FROM ql3.job_kinds")) kinds[row[0]];
+  for (const Row& row : fetch(connection, "SELECT kind FROM ql3.job_kinds"))
+    kinds[row[0]].is_attached = true;
   for (const Row& row : fetch(connection, "SELECT kind, owner, probe, " + age_of("seen_at") +
                                               " FROM ql3.supervisors WHERE running"
                                               " AND kind <> 'dispatch' ORDER BY seen_at")) {
@@ -113,6 +114,12 @@ void add_foreign_registries(Connection& connection, std::vector<std::string>& ob
 
 }  // namespace
 
+Party Supervision::party() const {
+  if (is_attached) return Party::extension;
+  if (!watched) return Party::none;
+  return by_wrappers() ? Party::wrappers : Party::watcher;
+}
+
 Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker) {
   if (supervision.has_custom_probe) return Sight::maybe;
   if (worker.host.empty()) return Sight::unseen;
@@ -150,7 +157,9 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
   // A watcher may go on without the extension, if that was installed later.
   for (const watch::SourceName& source : sources) {
     if (kinds[source.kind].seen) continue;
+    const bool is_attached = kinds[source.kind].is_attached;
     if (!source.is_damaged) kinds[source.kind] = read_watchers(connection, source);
+    kinds[source.kind].is_attached = is_attached;
     kinds[source.kind].watched = source;
   }
   add_foreign_registries(connection, obstacles);

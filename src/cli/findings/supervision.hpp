@@ -8,6 +8,7 @@
 
 #include "cli/control/registration.hpp"
 #include "cli/oncall/jobs.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -19,6 +20,7 @@ struct WorkerVerdict {
 struct Supervision {
   oncall::Seconds seen;  // the latest heartbeat of a watcher that has not stopped
   std::optional<watch::SourceName> watched;  // unless the extension supervises it
+  bool is_attached = false;                  // to the extension
   bool has_custom_probe = false;
   bool has_pod_probe = false;
   std::string watcher_fault;    // why the latest watcher stopped working
@@ -27,6 +29,7 @@ struct Supervision {
   std::vector<WorkerVerdict> verdicts;
 
   bool by_wrappers() const { return watched && watched->by_wrappers(); }
+  Party party() const;
 };
 
 enum class Sight : std::uint8_t { unseen, maybe, seen };

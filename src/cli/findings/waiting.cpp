@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
 
@@ -77,7 +78,7 @@ bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, dou
 }
 
 std::string due_option_fix(const presets::Queue& queue) {
-  return "run " + presets::repair_command(queue) + " --waiting CONDITION --due COLUMN";
+  return "run " + setup_command(queue.settings.kind, "--waiting CONDITION --due COLUMN");
 }
 
 Finding second_run_of(const presets::Queue& queue, const std::string& id, const std::string& fix) {

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/findings/served_queues.hpp"
 #include "cli/run/tag_url.hpp"
 #include "client/worker/names.hpp"
 
@@ -39,8 +40,9 @@ struct UntaggedWorker {
 
 class WorkerExamination {
  public:
-  WorkerExamination(std::span<const SupervisedFleet> queues, std::span<const Session> sessions)
-      : queues_(queues), sessions_(sessions) {
+  WorkerExamination(std::span<const SupervisedFleet> queues, std::span<const Session> sessions,
+                    bool has_unread_queue)
+      : queues_(queues), sessions_(sessions), served_(queues, has_unread_queue) {
     for (const Session& session : sessions) {
       by_pid_[session.pid] = &session;
       if (!tag_in(session.name).empty()) tagged_sessions_.emplace(tag_in(session.name), &session);
@@ -48,7 +50,8 @@ class WorkerExamination {
     for (const SupervisedFleet& queue : queues) {
       for (const Wrapper& each : queue.fleet.wrappers) {
         const auto [known, is_new] = wrappers_.try_emplace(each.tag, &queue, &each);
-        if (each.is_live && !known->second.second->is_live) known->second = {&queue, &each};
+        const bool is_better = !known->second.second->is_live || served_.has(each.tag, queue.kind);
+        if (each.is_live && is_better) known->second = {&queue, &each};
         if (is_new && each.is_live) ++wrappers_of_host_[each.host];
         if (is_new) all_wrappers_.push_back(&each);
       }
@@ -66,25 +69,27 @@ class WorkerExamination {
     for (const auto& [tag, entry] : wrappers_) {
       const auto [queue, wrapper] = entry;
       const std::optional<Finding> lockout = lockout_of(*wrapper);
-      if (lockout) findings_.push_back(lockout->of(queue->kind, wrapper->host));
+      if (lockout) report(*lockout, tag, wrapper->host);
       if (!wrapper->is_live) {
-        if (!lockout) report_silent(*queue, *wrapper);
+        if (!lockout) report_silent(*wrapper);
         continue;
       }
       std::string name = wrapper->host;
       if (wrappers_of_host_[name] > 1) name += fmt::format(":{}", wrapper->pid);
       const auto ended = ended_processes_.find(tag);
       const bool has_ended_process = ended != ended_processes_.end();
-      if (has_ended_process) findings_.push_back(ended->second.of(queue->kind, name));
+      if (has_ended_process) report(ended->second, tag, name);
       if (!unrecovered_.contains(tag)) {
-        const Finding finding = examine(*wrapper, queue->fleet).of(queue->kind, name);
-        if (!has_ended_process || finding.severity != Severity::ok) findings_.push_back(finding);
+        const Finding finding = examine(*wrapper, queue->fleet);
+        if (!has_ended_process || finding.severity != Severity::ok) report(finding, tag, name);
       }
       if (wrapper->forking_fix.empty()) continue;
-      findings_.push_back(
-          {Severity::warn, "worker_forks", queue->kind, name,
-           "runs child processes, and the job of a child that dies may still be shown as alive",
-           wrapper->forking_fix});
+      report(
+          warning(
+              "worker_forks",
+              "runs child processes, and the job of a child that dies may still be shown as alive",
+              wrapper->forking_fix),
+          tag, name);
     }
     for (const UntaggedWorker& worker : untagged_) report_untagged(worker);
     for (const SupervisedFleet& queue : queues_) {
@@ -101,6 +106,10 @@ class WorkerExamination {
   }
 
  private:
+  void report(const Finding& finding, const std::string& tag, const std::string& subject) {
+    for (const std::string& kind : served_.by(tag)) findings_.push_back(finding.of(kind, subject));
+  }
+
   // The wrappers that have written such rows must not be called protected.
   void report_unrecovered_rows(const SupervisedFleet& queue) {
     const std::optional<Finding> finding = unrecovered_rows_of(queue.fleet);
@@ -118,7 +127,7 @@ class WorkerExamination {
     if (all_wrappers_.empty() || std::ranges::any_of(all_wrappers_, &Wrapper::is_live)) return;
     const Wrapper& latest = *std::ranges::min(all_wrappers_, {}, &Wrapper::age);
     if (const std::optional<Finding> finding = short_runs_of(latest, all_wrappers_)) {
-      findings_.push_back(finding->of(wrappers_.at(latest.tag).first->kind, latest.host));
+      report(*finding, latest.tag, latest.host);
     }
   }
 
@@ -162,7 +171,7 @@ class WorkerExamination {
     for (const Taker& taker : queue.fleet.takers) {
       if (const std::string tag = tag_in(taker.name); !tag.empty()) {
         latest_takers_.try_emplace(tag, &taker);
-        if (!queue.fleet.attach_command.empty()) row_markers_.insert(tag);
+        if (!queue.fleet.own_table_kind.empty()) row_markers_.insert(tag);
         continue;
       }
       const auto key = std::tuple(taker.role, taker.address, taker.name, taker.worker);
@@ -263,19 +272,23 @@ class WorkerExamination {
                    unless_recorder(wrapper::tag_remedy("", ""), fleet));
   }
 
-  void report_silent(const SupervisedFleet& queue, const Wrapper& wrapper) {
+  void report_silent(const Wrapper& wrapper) {
     bool is_in_use = tagged_sessions_.contains(wrapper.tag);
-    for (const oncall::JobGroup& jobs : queue.running) {
-      if (tag_in(jobs.worker.facts.incarnation) != wrapper.tag) continue;
-      if (jobs.state == "unknown" || jobs.state == "dead") return;  // their finding names it
-      is_in_use = true;
+    for (const SupervisedFleet& queue : queues_) {
+      for (const oncall::JobGroup& jobs : queue.running) {
+        if (tag_in(jobs.worker.facts.incarnation) != wrapper.tag) continue;
+        if (jobs.state == "unknown" || jobs.state == "dead") return;  // their finding names it
+        is_in_use = true;
+      }
     }
     if (wrapper.ended_age || !is_in_use) return;
-    findings_.push_back(
-        {Severity::warn, "wrapper_silent", queue.kind, wrapper.host,
-         fmt::format("its wrapper has been silent for {}, but a job or a session still has its tag",
-                     oncall::duration_text(wrapper.silent_for)),
-         "if the worker is running, see in its log why ql3 run cannot reach the database"});
+    report(
+        warning("wrapper_silent",
+                fmt::format(
+                    "its wrapper has been silent for {}, but a job or a session still has its tag",
+                    oncall::duration_text(wrapper.silent_for)),
+                "if the worker is running, see in its log why ql3 run cannot reach the database"),
+        wrapper.tag, wrapper.host);
   }
 
   void report_named(const SupervisedFleet& queue, const oncall::WorkerLabel& worker, Sight sight) {
@@ -360,6 +373,7 @@ class WorkerExamination {
 
   std::span<const SupervisedFleet> queues_;
   std::span<const Session> sessions_;
+  ServedQueues served_;
   std::map<std::int64_t, const Session*> by_pid_;
   std::multimap<std::string, const Session*> tagged_sessions_;
   std::map<std::string, std::pair<const SupervisedFleet*, const Wrapper*>> wrappers_;  // by tag
@@ -377,8 +391,8 @@ class WorkerExamination {
 }  // namespace
 
 std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,
-                                     std::span<const Session> sessions) {
-  return WorkerExamination(queues, sessions).run();
+                                     std::span<const Session> sessions, bool has_unread_queue) {
+  return WorkerExamination(queues, sessions, has_unread_queue).run();
 }
 
 }  // namespace ql3::cli::findings

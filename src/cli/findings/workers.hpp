@@ -39,9 +39,11 @@ std::optional<Finding> short_runs_of(const Wrapper& wrapper, std::span<const Wra
 // A warning if a live worker may be presumed dead because its wrapper cannot connect.
 std::optional<Finding> lockout_of(const Wrapper& wrapper);
 
-// A wrapper registers with every queue of its database, and gets one finding for all of them.
+// A wrapper registers with every queue of its database. If there are several, its findings have the
+// kinds whose jobs it has taken, or none.
 std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,
-                                     std::span<const Session> sessions);
+                                     std::span<const Session> sessions,
+                                     bool has_unread_queue = false);
 
 // A warning if the process of a job of this worker may have ended under a live wrapper.
 std::optional<Finding> ended_process_of(const Worker& worker);

@@ -5,6 +5,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/compat/stored_advice.hpp"
+#include "cli/remedy.hpp"
+
 namespace ql3::cli::findings {
 
 namespace {
@@ -18,13 +21,11 @@ SELECT (SELECT error FROM @home@.@prefix@_recovery) AS of_check, count(*) AS job
 constexpr const char* limit_error_query =
     "SELECT max(limit_error) AS error FROM @home@.@prefix@_check_progress";
 
-constexpr const char* watcher_fix = "start ql3 watch, and keep it running";
-
 std::optional<Finding> incapacity_of(const Wrapper& wrapper, const Fleet& fleet) {
   if (!wrapper.is_live || wrapper.recovery == Wrapper::Recovery::offered) return std::nullopt;
   if (wrapper.recovery == Wrapper::Recovery::unsupported) {
     return failure("wrapper_outdated", "its ql3 run is older than 1.6.0, and recovers no job",
-                   "upgrade and restart it, or start ql3 watch");
+                   "upgrade and restart it");
   }
   // A wrapped process that takes no job, such as a reporting tool, needs no privilege.
   const bool takes_jobs = std::ranges::any_of(
@@ -36,14 +37,14 @@ std::optional<Finding> incapacity_of(const Wrapper& wrapper, const Fleet& fleet)
       "wrapper_denied",
       fmt::format(R"(its wrapper recovers no job, because role "{}" cannot update the job table)",
                   wrapper.role),
-      watcher_fix);
+      takeover_advice);
 }
 
 }  // namespace
 
 CheckErrors read_check_errors(inspect::QueueReader& reader, const presets::Queue& queue) {
   const nlohmann::json row = reader.rows(queue, check_errors_query).at(0);
-  CheckErrors errors = {inspect::text_of(row, "of_check"),
+  CheckErrors errors = {compat::with_setup_command(inspect::text_of(row, "of_check")),
                         inspect::number_of(row, "jobs").value_or(0), inspect::text_of(row, "id"),
                         inspect::text_of(row, "of_job")};
   if (queue.settings.max_runtime.count() == 0) return errors;
@@ -67,15 +68,15 @@ std::vector<Finding> examine_wrappers_recovery(const presets::Settings& settings
   if (!errors.of_limit.empty()) {
     found.push_back(failure("limit_not_enforced",
                             "the wrappers cannot enforce --max-runtime: " + errors.of_limit,
-                            "correct the cause, or start ql3 watch")
+                            "correct the cause, and run " + setup_command(kind))
                         .of(kind));
   }
   if (settings.restart_stalled.count() != 0) {
-    Finding& finding = found.emplace_back(
-        failure(
-            "no_watcher", "--restart-stalled needs one",
-            fmt::format("{}, or run ql3 setup --kind {} --restart-stalled off", watcher_fix, kind))
-            .of(kind));
+    Finding& finding =
+        found.emplace_back(failure("no_watcher", "--restart-stalled needs one",
+                                   fmt::format("{}, or run {}", takeover_advice,
+                                               setup_command(kind, "--restart-stalled off")))
+                               .of(kind));
     finding.title = "No watcher is running for " + kind;
     finding.state = "unsupervised";
   }
@@ -97,8 +98,7 @@ std::vector<Finding> examine_wrappers_recovery(const presets::Settings& settings
   }
   if (errors.jobs > 0 && has_dead_jobs) {
     Finding& finding = found.emplace_back(
-        failure("recovery_failed", fmt::format("job {}: {}", errors.id, errors.of_job),
-                fmt::format("{}; or {}", retry_fix, "let ql3 watch recover the queue"))
+        failure("recovery_failed", fmt::format("job {}: {}", errors.id, errors.of_job), retry_fix)
             .of(kind));
     finding.title =
         fmt::format("Cannot recover {} of kind {}", oncall::counted(errors.jobs, "job"), kind);

@@ -98,7 +98,7 @@ std::string summary_of(const CrashLoop& loop, const std::optional<Job>& job) {
   }
   return fmt::format(
       "Job {} is in a crash loop: {}. {} To end the loop, fix the cause or cancel the job in its "
-      "queue. With a preset, ql3 attach --max-deaths limits how often a job is requeued.",
+      "queue. With a preset, the setup's option --max-deaths limits how often a job is requeued.",
       loop.id, deaths_text(loop), outlook);
 }
 

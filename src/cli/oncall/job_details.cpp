@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/compat/stored_advice.hpp"
 #include "cli/inspect/reader.hpp"
 #include "cli/job_type.hpp"
 #include "client/input/typed_text.hpp"
@@ -54,7 +55,7 @@ const char* white_space_name(char c) {
 void set_details(Job& job, const std::string& columns) {
   const auto row = nlohmann::json::parse(columns, nullptr, false);
   job.type = job_type_of(columns);
-  job.advice = inspect::text_of(row, advice_column);
+  job.advice = compat::with_setup_command(inspect::text_of(row, advice_column));
   job.wrapper_host = inspect::text_of(row, wrapper_host_column);
 }
 

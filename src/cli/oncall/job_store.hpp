@@ -2,6 +2,7 @@
 // with the extension's functions, and with the tables ql3_watch_* in the queue's database.
 #pragma once
 
+#include <algorithm>
 #include <span>
 
 #include "cli/oncall/jobs.hpp"
@@ -51,6 +52,15 @@ class JobStore {
     return std::move(jobs.front());
   }
   virtual std::vector<Detail> explain(const std::string& id) = 0;
+  bool is_paused(const std::string& id) {
+    return std::ranges::any_of(explain(id), &Detail::is_obstacle);
+  }
+  // What an operator can do about the job, in the order in which it works.
+  std::vector<Suggestion> suggest(const Job& job) {
+    std::vector<Suggestion> all = suggestions_for(job);
+    if (!all.empty() && is_paused(job.id)) all.insert(all.begin(), resume_suggestion(kind()));
+    return all;
+  }
 
   virtual bool can_read_logs() = 0;
   // Runs a query with the texts @kind@ and @id@, on the relations @history@ and @audit@. These have

@@ -175,6 +175,13 @@ std::optional<Suggestion> stop_suggestion(const Job& job) {
   return stop;
 }
 
+Suggestion resume_suggestion(const std::string& kind) {
+  return {"Recovery is paused. Before any requeue",
+          "resume",
+          {kind},
+          {"--reason", "the pause is over"}};
+}
+
 std::vector<Suggestion> suggestions_for(const Job& job) {
   std::vector<Suggestion> all;
   if (const auto stop = stop_suggestion(job)) all.push_back(*stop);

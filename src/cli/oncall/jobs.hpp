@@ -85,6 +85,7 @@ std::string summary_of(const Job& job);
 std::vector<Suggestion> suggestions_for(const Job& job);
 // Nothing unless the job is alive under ql3 run.
 std::optional<Suggestion> stop_suggestion(const Job& job);
+Suggestion resume_suggestion(const std::string& kind);
 
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);

@@ -38,6 +38,12 @@ class QueueFacts {
   // Lends the reader. After a failed connection, it repeats that error for some seconds.
   void read(const std::function<void(inspect::QueueReader&)>& use);
 
+  // Lends it with the kind's queue, unless that is a custom source. An error ends `use` silently.
+  void read_queue(const std::string& kind,
+                  const std::function<void(inspect::QueueReader&, const presets::Queue&)>& use) {
+    with_queue(kind, [&](const presets::Queue& queue) { use(reader_, queue); });
+  }
+
   // See QueueReader::with_one_snapshot(). Other threads wait until `use` has returned.
   void with_one_snapshot(const std::function<void()>& use);
 

@@ -36,6 +36,14 @@ CLI::Option* add_time_limit(CLI::App& app, const char* name, std::optional<Milli
 
 }  // namespace
 
+CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
+  return app.add_option("--schema", into, "schema of the queue's tables (default: detected)")
+      ->check([](const std::string& name) -> std::string {
+        return name.empty() || name.size() > 63 ? "a schema name has 1 to 63 bytes" : "";
+      })
+      ->type_name("NAME");
+}
+
 void add_lock_limits(CLI::App& app, LockLimits& into) {
   add_duration(app, "--lock-wait", into.wait, std::chrono::seconds(1), std::chrono::hours(24),
                "how long to retry while the queue's table is locked (default 10min)");
@@ -141,7 +149,7 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
       ->excludes(no_fence);
   app.add_flag_callback(
       "--no-outbox", [&into] { into.has_outbox = false; },
-      "remove the outbox of ql3 watch --on-recovery, with its undelivered events");
+      "remove the outbox of --on-recovery, with its undelivered events");
   return name;
 }
 

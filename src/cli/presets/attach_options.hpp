@@ -8,6 +8,7 @@ namespace ql3::cli::presets {
 // Adds --table and its options, --max-deaths and --max-runtime. Returns --table.
 CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into);
 
+CLI::Option* add_queue_schema(CLI::App& app, std::string& into);
 void add_lock_limits(CLI::App& app, LockLimits& into);
 
 }  // namespace ql3::cli::presets

@@ -282,6 +282,7 @@ void require_room_for(std::size_t queues) {
 
 bool changes_settings(const AttachRequest& request, const Queue& installed) {
   const Settings& settings = installed.settings;
+  if (!request.preset.empty() && request.preset != installed.preset.name) return true;
   if (settings.table &&
       merged_options(settings.table->options, request.table) != settings.table->options) {
     return true;
@@ -317,10 +318,11 @@ std::optional<std::string> attach_preset(const DatabaseOptions& database,
     return std::nullopt;
   }
   Connection connection(connection_to(database));
-  const Queue queue =
-      is_table ? configure_queue(connection, request,
-                                 table_to_attach(connection_to(database), request, "attach"))
-               : preset_to_attach(connection, preset, request, consent);
+  const Queue queue = is_table
+                          ? configure_queue(connection, request,
+                                            table_to_attach(connection_to(database), request,
+                                                            request.is_setup ? "setup" : "attach"))
+                          : preset_to_attach(connection, preset, request, consent);
   // A repair needs no option to say that the queue is supervised without the extension.
   const bool install_only =
       request.install_only || (queue.installed_revision != 0 && !has_extension(connection));

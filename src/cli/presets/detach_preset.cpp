@@ -74,9 +74,19 @@ bool detach_preset(const DatabaseOptions& database, const DetachRequest& request
   }
   if (request.dry_run) {
     fmt::print("{}", remove_script(*queue, request.locks.hold));
-  } else {
+    return true;
+  }
+  try {
     uninstall(connection, *queue, request.locks,
               has_extension(connection) ? unregister_statement(*queue) : "");
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::denied || queue->owner.empty() ||
+        is_owner_login(connection, *queue))
+      throw;
+    throw StoreError(
+        error.sqlstate(),
+        {error.server().message, "",
+         fmt::format(R"(Connect as role "{}", which owns the job table.)", queue->owner)});
   }
   return true;
 }

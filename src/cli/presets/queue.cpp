@@ -25,11 +25,6 @@ std::string own_schema_of(const std::string& kind) {
   return fmt::format("{}_{:08x}", name.substr(0, name_max - 9), hash);
 }
 
-std::string repair_command(const Queue& queue) {
-  if (queue.preset.declared) return "ql3 attach --kind " + queue.settings.kind;
-  return fmt::format("ql3 attach --preset {} --kind {}", queue.preset.name, queue.settings.kind);
-}
-
 Queue assumed_queue(const Preset& preset, const std::string& schema) {
   Queue queue;
   queue.preset = preset;

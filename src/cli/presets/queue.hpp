@@ -66,9 +66,6 @@ inline constexpr int first_revision_with_limit = 8;
 // The schema that ql3 creates for a kind.
 std::string own_schema_of(const std::string& kind);
 
-// The command that repairs the installed preset.
-std::string repair_command(const Queue& queue);
-
 // A queue in `schema` with the preset's default settings, as assumed without a database.
 Queue assumed_queue(const Preset& preset, const std::string& schema);
 

@@ -5,19 +5,11 @@
 
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::presets {
 
 namespace {
-
-std::string schema_argument(const Queue& queue) {
-  if (queue.schema == queue.preset.default_schema) return {};
-  std::string argument = " --schema '";
-  for (const char character : queue.schema) {
-    argument += character == '\'' ? "'\\''" : std::string(1, character);
-  }
-  return argument + "'";
-}
 
 ReadyCheck check_preset_objects(Connection& connection, const Queue& queue) {
   const std::string damage = find_damage(connection, queue);
@@ -28,7 +20,7 @@ ReadyCheck check_preset_objects(Connection& connection, const Queue& queue) {
   check.detail = fmt::format(
       "kind {}: {}", queue.settings.kind,
       check.ok ? fmt::format("the objects in schema \"{}\" are intact", queue.home()) : damage);
-  if (!check.ok) check.remedy = repair_command(queue);
+  if (!check.ok) check.remedy = setup_command(queue.settings.kind);
   return check;
 }
 
@@ -46,9 +38,7 @@ std::vector<ReadyCheck> check_revisions(Connection& connection) {
                                queue.schema, queue.installed_revision);
     if (!check.ok) {
       check.detail += fmt::format("; a newer one exists (revision {})", queue.preset.revision);
-      check.remedy = queue.preset.declared ? repair_command(queue)
-                                           : fmt::format("ql3 attach --preset {}{}",
-                                                         queue.preset.name, schema_argument(queue));
+      check.remedy = setup_command(queue.settings.kind);
     }
     checks.push_back(std::move(check));
     if (queue.installed_revision == queue.preset.revision) {

@@ -14,6 +14,7 @@
 #include "cli/presets/statements.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/template.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::presets {
 
@@ -129,7 +130,7 @@ std::string column_remedy(const Preset& preset) {
     return "Put QL3_WORKER in the name of each worker, and add --no-trigger.";
   return fmt::format(
       "Have each worker write QL3_WORKER into a column, and {}--worker COLUMN --started COLUMN.",
-      preset.declared ? "add " : "attach with --table and ");
+      preset.declared ? "add " : "pass --table and ");
 }
 
 ScriptValues placeholders_of(const Queue& queue) {
@@ -189,7 +190,7 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"installed_revision", std::to_string(queue.installed_revision)},
       {"home_changes", queue.installed_home != queue.home() ? "true" : "false"},
       {"settings", sql_literal(installation_comment(queue))},
-      {"repair", repair_command(queue)},
+      {"repair", setup_command(settings.kind)},
       {"column_remedy", column_remedy(preset)},
       {"releases", preset.releases},
       {"columns", fmt::format("{}", fmt::join(preset.columns, ", "))},

@@ -120,7 +120,8 @@ std::string tag_remedy(std::string_view session_name, std::string_view url) {
   if (session_name.starts_with("dbos_transact")) remedy = dbos_remedy;
   if (!remedy.empty()) return std::string(remedy);
   if (session_name.starts_with("Supavisor")) {
-    return "Supavisor replaces the name; put QL3_WORKER in the worker's own name, and attach with "
+    return "Supavisor replaces the name; put QL3_WORKER in the worker's own name, and run ql3 "
+           "setup with "
            "--no-trigger or --worker";
   }
   return "if its driver ignores PGAPPNAME, pass --tag-url; if a pooler replaces the name, use "

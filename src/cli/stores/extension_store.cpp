@@ -49,6 +49,13 @@ std::string explain_details_query(Connection& connection) {
   return fmt::format("SELECT topic, {}, command FROM ql3.ql3_explain($1::text, $2::text)", text);
 }
 
+// A watcher copies a healthy job only on request, so its absence proves nothing without a response.
+void require_current_copy() {
+  if (!watch::is_watcher_silent()) return;
+  throw StoreError("55000", {"ql3 watch did not look the job up, so it may be running", "",
+                             "Check the watcher's log, and repeat the command."});
+}
+
 }  // namespace
 
 std::vector<oncall::Row> ExtensionStore::change(const std::string& statement,
@@ -57,10 +64,20 @@ std::vector<oncall::Row> ExtensionStore::change(const std::string& statement,
 }
 
 std::vector<oncall::Job> ExtensionStore::list(const oncall::JobFilter& filter) {
-  return oncall::read_jobs(control_, kind(), filter);
+  std::vector<oncall::Job> jobs = oncall::read_jobs(control_, kind(), filter);
+  if (filter.id && jobs.empty()) require_current_copy();
+  return jobs;
 }
 
 std::vector<oncall::Detail> ExtensionStore::explain(const std::string& id) {
+  if (watch::is_watcher_silent()) {
+    try {
+      find(id);
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::not_possible) throw;
+      return {{"claim", "not claimable: " + error.server().message}};
+    }
+  }
   std::vector<oncall::Detail> details;
   for (const oncall::Row& row :
        oncall::fetch(control_, explain_details_query(control_), {kind(), id})) {
@@ -89,8 +106,9 @@ std::optional<std::int64_t> ExtensionStore::version_of(const std::string& id) {
                     "SELECT coalesce(version, 0) FROM ql3.ql3_observe_one($1::text, $2::text) "
                     "WHERE state IS NOT NULL",
                     {kind(), id});
-  if (rows.empty()) return std::nullopt;
-  return rows.front().number(0);
+  if (!rows.empty()) return rows.front().number(0);
+  require_current_copy();
+  return std::nullopt;
 }
 
 // A parked job is found also when its source no longer lists it.

@@ -9,6 +9,7 @@
 #include "cli/control/wrappers.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/registration.hpp"
+#include "cli/remedy.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::stores {
@@ -17,7 +18,7 @@ namespace {
 
 // An operator's personal login may not be a member of the owner yet.
 constexpr const char* other_roles_sources_query = R"(
-SELECT format('%s.ql3_watch_sources: role "%s" is not a member of its owner "%s"',
+SELECT format('%s.ql3_watch_sources: connect as role "%3$s", because role "%2$s" is not a member of its owner',
               relnamespace::regnamespace, session_user, pg_get_userbyid(relowner))
   FROM pg_class
  WHERE relname = 'ql3_watch_sources' AND relkind = 'r'
@@ -47,13 +48,19 @@ std::vector<watch::SourceName> usable_sources(Connection& queue) {
 }
 
 StoreError needs_watchers_host(const watch::SourceName& source) {
+  if (source.by_wrappers()) {
+    return {StoreCode::not_ready,
+            "this command concerns the extension's tables, which the wrappers do not use. "
+            "ql3 doctor checks their queues"};
+  }
   return {
       StoreCode::not_ready,
-      fmt::format(
-          "\"ql3 watch\" is not running for this database on this host, as this user and "
-          "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
-          "database as --dsn{}",
-          source.is_shared() ? "" : ". After \"ql3 watch --yes\", most commands work on any host")};
+      fmt::format("\"ql3 watch\" is not running for this database on this host, as this user and "
+                  "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
+                  "database as --dsn{}",
+                  source.is_shared() ? ""
+                                     : ". To make most commands work on any host, " +
+                                           restart_advice(Party::watcher, source.kind))};
 }
 
 JobStores::JobStores(Connection& connection, const Parameter& only_kind)

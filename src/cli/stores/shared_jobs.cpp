@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/compat/stored_advice.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/stores/shared_store.hpp"
@@ -85,7 +86,7 @@ class CheckReader {
     job.reason =
         with_code("the job has no recorded worker process that runs under ql3 run", no_worker_code);
     if (const std::optional<Evidence> evidence = incarnation_evidence(job.worker.facts)) {
-      job.reason = evidence->answer.reason;
+      job.reason = compat::with_setup_command(evidence->answer.reason);
       if (evidence->answer.verdict == Verdict::running) job.state = "alive";
       if (evidence->answer.verdict == Verdict::not_running) job.state = "dead";
     }
@@ -243,8 +244,8 @@ std::vector<oncall::Job> SharedStore::list(const oncall::JobFilter& filter) {
     if (error.sqlstate().empty() || code == StoreCode::denied || code == StoreCode::bad_text ||
         code == StoreCode::shutting_down)
       throw;
-    throw StoreError("55000",
-                     {"cannot read the queue: " + error.server().message, "", error.server().hint});
+    throw StoreError("55000", {"cannot read the queue: " + watch::failure_reason(error), "",
+                               error.server().hint});
   }
   // A job may have changed between the two reads.
   std::erase_if(jobs, [&](const oncall::Job& job) { return !passes_filter(job, filter); });

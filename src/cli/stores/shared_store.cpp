@@ -7,6 +7,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/table_jobs.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::stores {
 
@@ -52,7 +53,9 @@ std::string reports_of(const watch::SourceName& source) {
 const watch::Source& SharedStore::source() {
   if (source_) return *source_;
   if (name_.is_damaged)
-    throw StoreError("55000", {"one of the tables ql3_watch_* is missing; run ql3 setup", "", ""});
+    throw StoreError(
+        "55000",
+        {"one of the tables ql3_watch_* is missing; run " + setup_command(kind()), "", ""});
   watch::SourceName name;
   facts_.read([&](inspect::QueueReader& reader) {
     name = oncall::without_aliases(name_, reader.queues());

@@ -1,5 +1,7 @@
 #include "cli/watch/no_queue.hpp"
 
+#include <set>
+
 #include <fmt/ranges.h>
 
 #include "cli/database_name.hpp"
@@ -8,6 +10,15 @@
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {
+
+std::string kinds_hint(Connection& queue) {
+  std::set<std::string> kinds;
+  for (const SourceName& each : registered_sources(queue)) kinds.insert(each.kind);
+  for (const presets::Queue& each : presets::detect_queues(queue)) {
+    if (each.installed_revision != 0) kinds.insert(each.settings.kind);
+  }
+  return kinds.empty() ? "" : fmt::format("These kinds are set up: {}.", fmt::join(kinds, ", "));
+}
 
 void throw_no_queue(Connection& queue, const SetupRequest& request, const std::string& refusal) {
   const std::string place = describe_database(queue);
@@ -20,6 +31,20 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
                      {fmt::format("found no queue that this role may watch in {}", place),
                       fmt::format("To watch {}.", refusal), ""},
                      no_queue_word);
+  }
+  const std::string& schema = request.queue.schema;
+  const std::string schemas =
+      schema.empty() ? "every schema" : fmt::format("schema \"{}\"", schema);
+  if (!request.queue.preset.empty() && request.kinds.empty()) {
+    const presets::Preset preset = presets::load_preset(request.queue.preset);
+    throw StoreError(
+        "55000",
+        {fmt::format("found no queue of preset {} in {}", preset.name, place),
+         fmt::format("Looked in {} for the table {} of {}.", schemas, preset.table,
+                     preset.releases),
+         fmt::format("Run the queue's migrations first.{}",
+                     preset.declared ? " If the table has another name, add --table." : "")},
+        no_queue_word);
   }
   std::vector<std::string> tables;
   for (const std::string& name : presets::preset_names()) {
@@ -38,12 +63,14 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
     for (const std::string& guess : guesses) log::warn("possible job table: {}", guess);
     hint = "Check one of the guesses above, edit it, and run it.";
   }
+  if (const std::string known = kinds_hint(queue); !request.kinds.empty() && !known.empty())
+    hint = known + " " + hint;
   std::string wanted = request.is_standalone ? "to set up" : "to watch";
   if (!request.kinds.empty()) wanted = fmt::format("of kind {}", fmt::join(request.kinds, ", "));
   throw StoreError(
       "55000",
       {fmt::format("found no queue {} in {}", wanted, place),
-       fmt::format("Looked in every schema for these tables: {}.", fmt::join(tables, ", ")), hint},
+       fmt::format("Looked in {} for these tables: {}.", schemas, fmt::join(tables, ", ")), hint},
       no_queue_word);
 }
 

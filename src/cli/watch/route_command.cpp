@@ -9,6 +9,7 @@
 #include "cli/control/routing.hpp"
 #include "cli/control/script.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/hint.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/presets/queue.hpp"
@@ -17,6 +18,7 @@
 #include "cli/control/registration.hpp"
 #include "cli/control/state_directory.hpp"
 #include "cli/stores/job_stores.hpp"
+#include "cli/watch/no_queue.hpp"
 #include "client/database/login_observer.hpp"
 #include "client/input/names.hpp"
 
@@ -49,6 +51,7 @@ int run_with_watcher(const RoutedCommand& command, const Run& run) {
   }
   if (command.mode != UnderWatch::change_at_once && !before.wait()) {
     log::warn("\"ql3 watch\" could not refresh its copy of the queue");
+    note_silent_watcher();
   }
   const int code = run();
   // ql3 requeue waits for the result of each job itself.
@@ -98,10 +101,13 @@ int detach_watched(const RoutedCommand& command, const Run& run) {
     answer(command.database, "detached");
     return done;
   }
-  const auto unregister_removed_presets = [&] {
+  const auto unregister_removed_presets = [&](bool has_run) {
     bool any = false;
     for (const SourceName& source : sources) {
-      if (!source.is_preset) continue;
+      // A mistyped kind must not remove the registration of a damaged queue.
+      if (!source.is_preset ||
+          !(has_run || input::same_name(source.kind, command.kind.value_or(""))))
+        continue;
       const auto queues = presets::detect_queues(queue);
       const bool installed = std::any_of(queues.begin(), queues.end(), [&](const auto& each) {
         return each.installed_revision != 0 && each.settings.kind == source.kind;
@@ -116,13 +122,18 @@ int detach_watched(const RoutedCommand& command, const Run& run) {
   try {
     code = run();
   } catch (const StoreError& error) {
+    if (error.code() != StoreCode::not_ready && error.code() != StoreCode::unknown_kind) throw;
     // An earlier detach may have been interrupted after it removed the preset.
-    if (error.code() != StoreCode::not_ready) throw;
-    if (!unregister_removed_presets() && !had_abandoned_objects) throw;
-    answer(command.database, "detached");
-    return done;
+    if (unregister_removed_presets(false) || had_abandoned_objects) {
+      answer(command.database, "detached");
+      return done;
+    }
+    const std::string kinds = kinds_hint(queue);
+    if (kinds.empty() || (error.code() == StoreCode::not_ready && !lacks_extension(error))) throw;
+    throw StoreError("42704", {fmt::format("kind \"{}\" is not set up", command.kind.value_or("")),
+                               error.server().hint, kinds});
   }
-  unregister_removed_presets();
+  unregister_removed_presets(true);
   return code;
 }
 

@@ -18,9 +18,10 @@
 #include "cli/presets/damage.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/registration.hpp"
-#include "cli/presets/table/request.hpp"
+#include "cli/remedy.hpp"
 #include "cli/watch/known_sources.hpp"
 #include "cli/watch/no_queue.hpp"
+#include "cli/watch/selection.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
 
@@ -28,13 +29,17 @@ namespace ql3::cli::watch {
 
 namespace {
 
+constexpr const char* may_attach_query = R"(
+SELECT pg_has_role({}, 'USAGE') AND bool_and(has_function_privilege(oid, 'EXECUTE'))
+  FROM pg_proc WHERE proname = 'ql3_attach_source' AND pronamespace = 'ql3'::regnamespace)";
+
 class SourceSetup {
  public:
   SourceSetup(const SetupRequest& request, bool bridged)
       : request_(request), bridged_(bridged), queue_(connection_to(request.database)) {}
 
   std::vector<SourceName> run() {
-    check_options();
+    check_selection(request_);
     if (request_.is_standalone) find_attached_kinds();
     if (!request_.consent.yes && perform({true, false})) {
       if (!request_.consent.dry_run) summary_.print(queue_);
@@ -45,7 +50,7 @@ class SourceSetup {
       warn_of_lost_dumps(queue_);
     }
     std::vector<SourceName> sources = registered();
-    std::erase_if(sources, [&](const SourceName& source) { return !is_selected(source.kind); });
+    keep_selected(sources);
     if (sources.empty() || (request_.is_standalone && !refusal_.empty())) {
       throw_no_queue(queue_, request_, refusal_);
     }
@@ -63,25 +68,6 @@ class SourceSetup {
   }
 
  private:
-  void check_options() const {
-    const presets::AttachRequest& queue = request_.queue;
-    if (queue.table.name.empty() && queue.table.needs_table()) {
-      throw std::invalid_argument("--running, --requeue and related options need --table");
-    }
-    if (!request_.view.empty() &&
-        (queue.table != presets::TableRequest() || queue.max_deaths || queue.max_runtime ||
-         queue.restart_stalled || queue.has_fence.has_value() || queue.spare_deploys.has_value() ||
-         !queue.on_death.empty() || queue.trust_pooler.has_value())) {
-      throw std::invalid_argument(
-          "--view excludes --table, --then, --max-deaths, --max-runtime, --no-fence, "
-          "--spare-deploys, "
-          "--on-death, --trust-pooler and --restart-stalled");
-    }
-    if (!queue.table.name.empty() && request_.kinds.size() > 1) {
-      throw std::invalid_argument("--table takes at most one --kind");
-    }
-  }
-
   void find_attached_kinds() {
     const auto kinds = kinds_of_extension(queue_);
     hides_attached_kinds_ = !kinds;
@@ -90,21 +76,11 @@ class SourceSetup {
 
   bool is_bridged(const std::string& kind) const { return bridged_ && !attached_.contains(kind); }
 
-  // The table as it is installed, or else as it would be.
-  presets::Queue own_table() {
-    presets::AttachRequest request = request_.queue;
-    if (!request_.kinds.empty()) request.kind = request_.kinds[0];
-    presets::Queue wanted =
-        presets::table_to_attach(connection_to(request_.database), request, request_.command());
-    for (const presets::Queue& each : presets::detect_queues(queue_)) {
-      if (each.settings.table && each.table_oid == wanted.table_oid) return each;
-    }
-    return wanted;
-  }
-
-  bool is_selected(const std::string& kind) const {
-    const auto& kinds = request_.kinds;
-    return kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end();
+  // A second queue of a preset gets its kind only when it is installed.
+  void keep_selected(std::vector<SourceName>& sources) {
+    std::erase_if(sources, [&](const SourceName& each) { return !request_.has_kind(each.kind); });
+    if (request_.queue.preset.empty() && request_.queue.schema.empty()) return;
+    std::erase_if(sources, [&](const SourceName& each) { return !handled_.contains(each.kind); });
   }
 
   std::vector<SourceName> registered() {
@@ -160,15 +136,14 @@ class SourceSetup {
   // Prints, summarizes or runs the missing steps. Returns whether there were any.
   bool perform(const Consent& consent) {
     bool any = false;
-    if (!request_.queue.table.name.empty()) {
-      any = add_preset(own_table(), consent);
+    if (selects_one_table(request_)) {
+      any = add_preset(selected_table(queue_, request_), consent);
     } else if (request_.view.empty()) {
       std::vector<presets::Queue> queues = presets::detect_queues(queue_);
       const auto attached = std::ranges::count_if(queues, &presets::Queue::installed_revision);
+      queues = selected_queues(std::move(queues), request_);
       std::erase_if(queues, [&](const presets::Queue& each) { return !is_usable(each); });
-      if (request_.queue.table.then && queues.size() > 1) {
-        throw std::invalid_argument("--then applies to one queue; choose it with --kind");
-      }
+      if (!std::exchange(has_checked_reach_, true)) check_reach(queues, request_);
       if (const auto added = std::ranges::count(queues, 0, &presets::Queue::installed_revision)) {
         presets::require_room_for(static_cast<std::size_t>(attached + added));
       }
@@ -182,17 +157,22 @@ class SourceSetup {
     return any;
   }
 
+  // A login that is no member of the owner does not see the queue's registration.
+  bool lacks_owner(const presets::Queue& queue) {
+    const bool is_new = queue.installed_revision == 0 ||
+                        (request_.is_standalone && !registration_of(queue.settings.kind));
+    return is_new && !request_.consent.dry_run && !presets::is_owner_login(queue_, queue);
+  }
+
   bool is_usable(const presets::Queue& queue) {
-    if (!is_selected(queue.settings.kind)) return false;
     std::string obstacle;
     if (queue.owner.empty()) {
-      obstacle = "it no longer exists";
+      obstacle = "it no longer exists, or has a new owner";
     } else if (!queue.has_columns) {
       obstacle = "it lacks the columns of " + queue.preset.releases;
     } else if (is_bridged(queue.settings.kind)) {
       obstacle = login_obstacle(queue_, queue.owner);
-      if (obstacle.empty() && queue.installed_revision == 0 && !request_.consent.dry_run &&
-          !presets::is_owner_login(queue_, queue)) {
+      if (obstacle.empty() && lacks_owner(queue)) {
         obstacle = fmt::format(R"(connect as role "{}", which owns it)", queue.owner);
       }
     }
@@ -222,7 +202,11 @@ class SourceSetup {
 
   void attach(const presets::Queue& queue, const Consent& consent) {
     presets::AttachRequest request = request_.queue;
-    if (queue.preset.name != presets::custom_table_preset) request.preset = queue.preset.name;
+    if (request.preset.empty()) {
+      if (queue.preset.name != presets::custom_table_preset) request.preset = queue.preset.name;
+    } else if (request_.kinds.size() == 1) {
+      request.kind = queue.settings.kind;
+    }
     if (queue.settings.table) {
       request.table.name = presets::double_quoted(queue.preset.table);
       request.kind = queue.settings.kind;
@@ -241,6 +225,14 @@ class SourceSetup {
     return presets::find_damage(queue_, queue);
   }
 
+  // Some repairs follow no damage, such as the grants for a role that row security now admits.
+  bool reinstalls(const presets::Queue& queue) {
+    if (!request_.reinstalls || queue.installed_revision != queue.preset.revision) return false;
+    if (is_bridged(queue.settings.kind)) return presets::is_owner_login(queue_, queue);
+    return query_pinned(queue_, fmt::format(may_attach_query, presets::sql_literal(queue.owner)))
+        .boolean(0, 0);
+  }
+
   // A restart must neither prompt nor change a schema unasked, and a repair that fails must not
   // keep the other kinds from being supervised. Returns whether the queue is up to date.
   bool maintain(const presets::Queue& queue) {
@@ -248,7 +240,7 @@ class SourceSetup {
     if (reason.empty()) return true;
     const std::string& kind = queue.settings.kind;
     if (!request_.consent.yes && !request_.consent.dry_run) {
-      log::warn("{}: {}; pass --yes, or run: {}", kind, reason, presets::repair_command(queue));
+      log::warn("{}: {}; pass --yes, or run: {}", kind, reason, setup_command(kind));
       return false;
     }
     log::info("{}: {}; attaching again", kind, reason);
@@ -285,7 +277,13 @@ class SourceSetup {
     check_extension(queue);
     if (request_.takes_from_watcher) require_no_watcher(queue_, queue.settings.kind);
     const bool bridged = is_bridged(queue.settings.kind);
-    const bool is_changed = presets::changes_settings(request_.queue, queue);
+    if (bridged && queue.installed_revision != 0 && lacks_owner(queue)) {
+      throw StoreError(
+          "42501",
+          {fmt::format(R"(connect as role "{}", which owns the job table)", queue.owner), "", ""});
+    }
+    const bool is_changed = presets::changes_settings(request_.queue, queue) || reinstalls(queue);
+    if (queue.installed_revision != 0) handled_.insert(queue.settings.kind);
     const bool is_new = queue.installed_revision == 0 || is_changed ||
                         !registration_of(queue.settings.kind) ||
                         (request_.is_standalone && !reason_to_repair(queue).empty());
@@ -326,6 +324,7 @@ class SourceSetup {
   }
 
   bool add_source(SourceName source, const Consent& consent) {
+    handled_.insert(source.kind);
     if (const auto known = registration_of(source.kind)) {
       const bool has_moved = known->view != source.view || known->transition != source.transition;
       const bool changes_hands = source.by_wrappers() && !known->by_wrappers();
@@ -373,7 +372,9 @@ class SourceSetup {
   Connection queue_;
   presets::InstallSummary summary_;
   std::set<std::string> attached_;  // to the extension, while others are registered for watchers
+  std::set<std::string> handled_;
   bool hides_attached_kinds_ = false;
+  bool has_checked_reach_ = false;
   std::string refusal_;  // a queue that needs another login, and which
   std::optional<std::vector<SourceName>> registrations_;  // reading them takes a query for each
 };

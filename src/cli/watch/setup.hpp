@@ -1,6 +1,7 @@
 // Finds the queues of a database and installs what they lack, after asking once.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,11 @@ struct SetupRequest {
   // an upgrade, and fails if a queue cannot be set up.
   bool is_standalone = false;
   bool takes_from_watcher = false;
+  bool reinstalls = false;  // also a queue that shows no damage
 
+  bool has_kind(const std::string& kind) const {
+    return kinds.empty() || std::ranges::count(kinds, kind) > 0;
+  }
   const char* command() const { return is_standalone ? "setup" : "watch"; }
 };
 

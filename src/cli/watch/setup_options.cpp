@@ -34,6 +34,8 @@ SetupRequest SetupOptions::resolved() const {
   SetupRequest whole = request;
   if (!url.empty()) whole.database.dsn = url;
   for (std::string& kind : whole.kinds) normalize_kind(kind);
+  std::string& preset = whole.queue.preset;
+  if (!preset.empty()) preset = presets::load_preset(preset).name;
   return whole;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/control/registration.hpp"
 #include "cli/log.hpp"
+#include "cli/remedy.hpp"
 #include "cli/watch/bridge/source.hpp"
 
 namespace ql3::cli::watch {
@@ -25,7 +26,7 @@ void upgrade_shared_objects(const SetupRequest& request) {
   for (const SourceName& source : registered_sources(queue, &obstacles)) {
     if (!needs_update(queue, request, source) || !schemas.insert(source.schema).second) continue;
     const std::string problem = fmt::format(
-        "the tables of \"ql3 watch\" in schema {} {}", source.schema,
+        "the tables ql3_watch_* in schema {} {}", source.schema,
         source.is_damaged                    ? "are incomplete"
         : source.revision >= shared_revision ? "have no schema of their own"
         : source.revision == 3 ? "are too old to record whether a job was requeued or failed"
@@ -35,15 +36,15 @@ void upgrade_shared_objects(const SetupRequest& request) {
     if (!publication.empty() && !request.allow_published) {
       log::warn(
           "{}. New tables would stop the subscribers of publication \"{}\": create them there "
-          "first, and run \"ql3 {} --yes --allow-published\"",
-          problem, publication, request.command());
+          "first, and run \"{}\"",
+          problem, publication, setup_command(source.kind, "--allow-published"));
     } else if (request.consent.dry_run) {
       fmt::print("\n{}", registration_script(queue, source));
     } else if (request.consent.yes) {
       register_source(queue, source);
-      log::info("updated the tables of \"ql3 watch\" for schema {}", source.schema);
+      log::info("updated the tables ql3_watch_* in schema {}", source.schema);
     } else {
-      log::warn("{}; run \"ql3 watch --yes\" to update them", problem);
+      log::warn("{}; run \"{}\" to update them", problem, setup_command(source.kind));
     }
   }
   for (const std::string& obstacle : obstacles) log::warn("skipping {}", obstacle);
@@ -73,11 +74,11 @@ void reject_published_tables(const SetupRequest& request) {
   const std::string publication = publication_of_new_tables(
       queue, resolve_source(queue, request.kinds[0], request.view, request.transition));
   if (publication.empty()) return;
-  throw StoreError("55000", {fmt::format("publication \"{}\" would include the tables of ql3 watch",
-                                         publication),
-                             "A subscriber stops when it receives a row for a table that it lacks.",
-                             "Create the tables that --dry-run prints on each subscriber, and pass "
-                             "--allow-published."});
+  throw StoreError(
+      "55000", {fmt::format("publication \"{}\" would include the tables ql3_watch_*", publication),
+                "A subscriber stops when it receives a row for a table that it lacks.",
+                "Create the tables that --dry-run prints on each subscriber, and pass "
+                "--allow-published."});
 }
 
 }  // namespace ql3::cli::watch

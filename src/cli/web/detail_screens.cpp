@@ -105,8 +105,9 @@ Page job_screen(const Visit& visit) {
     values.emplace("crash_loop", summary_of(*loop, job));
     if (!job) values.erase("summary");
   }
-  add_detail_sections(values, visit, kind, id,
-                      job ? suggestions_for(*job) : std::vector<oncall::Suggestion>());
+  add_detail_sections(
+      values, visit, kind, id,
+      job ? visit.stores.of(kind).suggest(*job) : std::vector<oncall::Suggestion>());
   return {"job", "Job " + id, std::move(values)};
 }
 

@@ -86,6 +86,6 @@ def preset_is_damaged_or_unwatched(site):
     site.supervisor.wait(DEADLINE)
     site.ok(until(lambda: "no_watcher" in failures(site), "the missing watcher", pause=0.5), "a stopped watcher is named")
     site.db.rows(f"ALTER TABLE {site.source.table} DISABLE TRIGGER ql3_taken")
-    site.has(failures(site).get("preset_damaged", ""), "ql3 attach --preset", "a disabled trigger is named at once, with its fix")
+    site.has(failures(site).get("preset_damaged", ""), f"ql3 setup --kind {site.kind}", "a disabled trigger is named at once, with its fix")
     site.supervise()
     site.ok(until(lambda: not failures(site), "the correction", pause=0.5), "it passes with the fixes")

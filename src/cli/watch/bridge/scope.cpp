@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/control/script.hpp"
+#include "cli/remedy.hpp"
 #include "cli/watch/bridge/remote.hpp"
 
 namespace ql3::cli::watch {
@@ -18,7 +19,7 @@ DECLARE
 BEGIN
   IF lost IS NOT NULL THEN
     RAISE undefined_table USING MESSAGE =
-      format('relation %s does not exist or has a new owner; restart with: ql3 watch --yes', lost);
+      format('relation %s does not exist or has a new owner; {}', lost);
   END IF;
 END $$;)";
 
@@ -29,6 +30,8 @@ Scope::Scope(const SourceName& source) : Scope(shared(source)) { add(source); }
 Scope Scope::shared(const SourceName& source) {
   Scope scope;
   scope.role_ = source.owner;
+  scope.remedy_ =
+      restart_advice(source.by_wrappers() ? Party::wrappers : Party::watcher, source.kind);
   scope.require(source.schema + ".ql3_watch_sources", source.owner);
   return scope;
 }
@@ -43,7 +46,7 @@ void Scope::require(const std::string& relation, const std::string& owner) {
 std::string Scope::script() const {
   if (relations_.empty()) return set_local_role(role_);
   return set_local_role(role_) +
-         fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_));
+         fmt::format(owner_check_block, array_literal(relations_), array_literal(owners_), remedy_);
 }
 
 std::string Scope::new_owner_query() const {

@@ -31,6 +31,7 @@ class Scope {
   void require(const std::string& relation, const std::string& owner);
 
   std::string role_;
+  std::string remedy_;
   std::vector<std::string> relations_;
   std::vector<std::string> owners_;
 };

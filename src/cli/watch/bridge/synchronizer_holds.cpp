@@ -7,6 +7,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/remedy.hpp"
 #include "cli/watch/bridge/synchronizer.hpp"
 
 namespace ql3::cli::watch {
@@ -132,8 +133,9 @@ Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
     // The last kind takes that table with it.
     kind.is_detached = error.server().message.find("ql3_watch_sources") != std::string::npos;
     if (!kind.is_detached) {
-      throw StoreError(error.sqlstate(),
-                       {failure_reason(error) + "; repair it with: ql3 watch --yes", "", ""});
+      throw StoreError(
+          error.sqlstate(),
+          {failure_reason(error) + "; " + restart_advice(Party::watcher, source.kind), "", ""});
     }
   }
   throw StoreError(StoreCode::unknown_kind, "the kind was detached");

@@ -1,0 +1,127 @@
+#include "cli/findings/repair.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "cli/control/ownership.hpp"
+#include "cli/findings/setup.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/presets/table/sql_text.hpp"
+#include "cli/remedy.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+using presets::TableOptions;
+
+struct ColumnOption {
+  const char* name;
+  std::string TableOptions::*value;
+  // The setup stores the columns of the options that have no such placeholder.
+  const char* expression = nullptr;
+  bool is_for_recovery = true;
+};
+
+constexpr ColumnOption column_options[] = {
+    {"--running", &TableOptions::running},
+    {"--requeue", &TableOptions::requeue},
+    {"--fail", &TableOptions::fail},
+    {"--fail-when", &TableOptions::fail_when},
+    {"--worker", &TableOptions::worker},
+    {"--started", &TableOptions::started},
+    {"--type", &TableOptions::type, "@type@", false},
+    {"--pid", &TableOptions::pid, "@pid@", false},
+    {"--queue-column", &TableOptions::queue, "@queue:@", false},
+    {"--ignore-columns", &TableOptions::ignore_columns, nullptr, false},
+    {"--waiting", &TableOptions::waiting, "@waiting@", false},
+    {"--due", &TableOptions::due, "@due@", false}};
+
+std::set<std::string> names_in_option(const char* option, const std::string& value) {
+  std::set<std::string> names;
+  for (const presets::SqlToken& token : presets::split_sql(option, value)) {
+    if (token.is_name()) names.insert(token.value);
+  }
+  return names;
+}
+
+std::set<std::string> present_columns(Connection& connection, const presets::Queue& queue) {
+  std::set<std::string> names;
+  for (const oncall::Row& row : oncall::fetch(
+           connection, "SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = $1::oid",
+           {queue.table_oid})) {
+    names.insert(row[0]);
+  }
+  return names;
+}
+
+// Only the server can tell a column from another name in an expression. Any other error recurs in
+// the read that needs the option.
+bool has_undefined_column(inspect::QueueReader& reader, const presets::Queue& queue,
+                          const char* expression) {
+  try {
+    reader.rows(queue, fmt::format("SELECT FROM @table@ WHERE false AND ({}) IS NULL", expression));
+    return false;
+  } catch (const StoreError& error) {
+    if (error.sqlstate().empty() || error.code() == StoreCode::locked) throw;
+    return error.sqlstate() == "42703";
+  }
+}
+
+std::optional<Finding> find_stale_options(inspect::QueueReader& reader, const presets::Queue& queue,
+                                          const presets::JobTable& table) {
+  const std::set<std::string> present = present_columns(reader.connection(), queue);
+  std::set<std::string> lost = names_in_option("--ignore-columns", table.options.ignore_columns);
+  for (const presets::TableColumn& column : table.columns) lost.insert(column.name);
+  std::erase_if(lost, [&](const std::string& name) { return present.contains(name); });
+
+  std::vector<std::string> stale;
+  std::vector<std::string> words;
+  bool stops_recovery = false;
+  for (const ColumnOption& option : column_options) {
+    const std::string& value = table.options.*option.value;
+    const std::set<std::string> names = names_in_option(option.name, value);
+    if (std::ranges::includes(present, names)) continue;
+    const bool is_stale = option.expression != nullptr
+                              ? has_undefined_column(reader, queue, option.expression)
+                              : std::ranges::find_first_of(names, lost) != names.end();
+    if (!is_stale) continue;
+    stale.emplace_back(option.name);
+    words.insert(words.end(), {option.name, presets::shell_word(value)});
+    stops_recovery |= option.is_for_recovery;
+  }
+  if (stale.empty()) return std::nullopt;
+
+  const std::string& kind = queue.settings.kind;
+  const std::string text =
+      fmt::format("the table has lost a column of {}{}", fmt::join(stale, ", "),
+                  lost.empty() ? "" : fmt::format(": \"{}\"", fmt::join(lost, "\", \"")));
+  return damage_finding(kind, {text, !stops_recovery},
+                        "put the column's new name in this command, and run it: " +
+                            setup_command(kind, fmt::to_string(fmt::join(words, " "))));
+}
+
+}  // namespace
+
+std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
+                                            const presets::Queue& queue) {
+  const std::string& kind = queue.settings.kind;
+  if (const auto change = watch::find_owner_change(reader.connection(), queue))
+    return damage_finding(kind, {change->text()}, change->fix());
+  if (queue.owner.empty()) {
+    const std::string renamed =
+        queue.settings.table ? "if it was renamed, run " + setup_command(kind, "--table NAME")
+                             : "restore it, and run " + setup_command(kind);
+    return damage_finding(
+        kind, {fmt::format("table {}.{} does not exist", queue.schema, queue.preset.table)},
+        fmt::format("{}; or, if the queue is gone, run ql3 detach {}", renamed, kind));
+  }
+  if (!queue.settings.table) return std::nullopt;
+  return find_stale_options(reader, queue, *queue.settings.table);
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,16 @@
+// Damage that repeating the setup does not repair, because something else must happen first.
+#pragma once
+
+#include <optional>
+
+#include "cli/findings/finding.hpp"
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::findings {
+
+// A change of owner, or an option of --table that names a missing column. The finding is only a
+// warning if recovery continues. It covers presets of every revision. Throws StoreError.
+std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
+                                            const presets::Queue& queue);
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,27 @@
+// Which queues a request for a setup concerns.
+#pragma once
+
+#include <vector>
+
+#include "cli/watch/setup.hpp"
+
+namespace ql3::cli::watch {
+
+// Throws std::invalid_argument if its options do not fit together.
+void check_selection(const SetupRequest& request);
+
+// Whether it names or describes a single table, which need not be a detected queue.
+bool selects_one_table(const SetupRequest& request);
+
+// That table as it is installed, or else as it would be.
+presets::Queue selected_table(Connection& connection, const SetupRequest& request);
+
+// Those of the detected queues that --kind, --preset and --schema select. With --preset, a kind
+// that no queue has becomes the name of a new one.
+std::vector<presets::Queue> selected_queues(std::vector<presets::Queue> detected,
+                                            const SetupRequest& request);
+
+// Rejects an option that only one queue can have, and warns if another would change several.
+void check_reach(const std::vector<presets::Queue>& queues, const SetupRequest& request);
+
+}  // namespace ql3::cli::watch
