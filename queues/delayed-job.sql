@@ -4,6 +4,7 @@
 -- The handler is YAML. It names Active Job's class, a delayed method, or the job's own class.
 --
 -- Releases: delayed_job_active_record 4.1
+-- Retry: call Delayed::Job.find(ql3_given.job_id()).update!(failed_at: nil) in a Rails console.
 -- Schema: public
 -- Table: delayed_jobs
 -- Columns: delayed_jobs id:integer attempts:integer handler last_error run_at locked_at failed_at

@@ -4,6 +4,7 @@
 -- A task that may run at once has a run_after in the year 9999.
 --
 -- Releases: django-tasks-db 0.13
+-- Retry: enqueue its task again, because django-tasks-db cannot retry a result.
 -- Schema: public
 -- Table: django_tasks_database_dbtaskresult
 -- Columns: django_tasks_database_dbtaskresult id status started_at finished_at task_path

@@ -3,6 +3,7 @@
 --
 -- Revision: 9
 -- Releases: graphile-worker 0.16 and later
+-- Retry: run: SELECT ql3_queue.reschedule_jobs(ARRAY[ql3_given.job_id()], run_at => now(), attempts => 0);
 -- Schema: graphile_worker
 -- Table: _private_jobs
 -- Columns: _private_jobs id:integer locked_at:timestamptz locked_by:text attempts:integer

@@ -3,6 +3,7 @@
 --
 -- Revision: 9
 -- Releases: Oban 2 for Elixir from migration 9, and Oban for Python from 0.6
+-- Retry: call Oban's retry_job(ql3_given.job_id()).
 -- Schema: public
 -- Table: oban_jobs
 -- Columns: oban_jobs id:integer state attempt:integer max_attempts:integer worker errors:jsonb[]|jsonb

@@ -4,6 +4,7 @@
 --
 -- Revision: 9
 -- Releases: pg-boss 10, 11 and 12
+-- Retry: call boss.retry(ql3_given.job_queue(), "ql3_given.job_id()"), or send it again if your pg-boss lacks that method.
 -- Schema: pgboss
 -- Table: job
 -- Columns: job id:uuid name:text state started_on:timestamptz retry_count:integer output:jsonb

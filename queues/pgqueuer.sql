@@ -5,6 +5,7 @@
 -- Concurrency limits are known only to the workers, so an entrypoint with a job counts as full.
 --
 -- Releases: pgqueuer 1.6
+-- Retry: run: pgq requeue ql3_given.job_id()
 -- Schema: public
 -- Table: pgqueuer
 -- Columns: pgqueuer id:integer queue_manager_id updated heartbeat status entrypoint attempts:integer

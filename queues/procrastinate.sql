@@ -3,6 +3,7 @@
 --
 -- Revision: 9
 -- Releases: Procrastinate 3.4 and later
+-- Retry: enter "retry ql3_given.job_id()" in "procrastinate shell".
 -- Schema: public
 -- Table: procrastinate_jobs
 -- Columns: procrastinate_jobs id:integer status attempts:integer worker_id:integer task_name

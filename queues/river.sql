@@ -2,6 +2,7 @@
 --
 -- Revision: 9
 -- Releases: River 0.5 and later
+-- Retry: call client.JobRetry(ctx, ql3_given.job_id()).
 -- Schema: public
 -- Table: river_job
 -- Columns: river_job id:integer state attempt:integer max_attempts:integer kind errors:jsonb[]

@@ -3,6 +3,7 @@
 --
 -- Revision: 9
 -- Releases: Solid Queue 1.0 and later
+-- Retry: call SolidQueue::Job.find(ql3_given.job_id()).retry in a Rails console.
 -- Schema: public
 -- Table: solid_queue_claimed_executions
 -- Columns: solid_queue_claimed_executions id:integer job_id:integer process_id created_at

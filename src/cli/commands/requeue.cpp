@@ -10,6 +10,7 @@
 #include "cli/commands/requeue_stop.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/oncall/given_up.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -135,13 +136,19 @@ bool confirm_requeue(oncall::JobStore& store, const std::vector<Requeue>& items,
 }
 
 void print_requeue_results(const std::vector<Requeue>& items, const RequeueOptions& options) {
+  constexpr int advised_max = 20;  // each takes several queries
+  int ended = 0;
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const auto& [job, result, problem] : items) {
     if (!problem.empty()) log::warn("job {}: {}", printable(job.id), printable(problem));
     const auto delayed = result == "stale"
                              ? oncall::find_delayed_job(oncall::queue_facts(), options.kind, job.id)
                              : std::nullopt;
+    const bool has_ended = job.attempt.empty() || result == "discarded";
+    const std::string retry =
+        has_ended && ++ended <= advised_max ? oncall::retry_advice(options.kind, job.id) : "";
     if (options.database.json) {
+      if (!retry.empty()) log::warn("ql3 gave up job {}. {}", job.id, retry);
       if (delayed) log::warn("job {}: {}", printable(job.id), rejection_text(*delayed));
       json.push_back(
           {{"kind", options.kind}, {"id", job.id}, {"attempt", job.attempt}, {"result", result}});
@@ -160,6 +167,8 @@ void print_requeue_results(const std::vector<Requeue>& items, const RequeueOptio
     }
     if (const std::string hint = oncall::id_hint(job.id); job.attempt.empty() && !hint.empty())
       why += ". " + hint;
+    if (!retry.empty())
+      why = (job.attempt.empty() ? "ql3 has given it up" : why) + ". " + printable(retry);
     if (delayed) why = rejection_text(*delayed);
     fmt::print("{} {}{}\n", printable(job.id), result,
                why.empty() ? "" : ": not requeued, because " + why);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/oncall/given_up.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
 #include "cli/oncall/unmirrored.hpp"
@@ -63,6 +64,8 @@ std::optional<CrashLoop> read_crash_loop(JobStore& store, const std::string& id,
   if (!store.can_read_logs()) return std::nullopt;
   std::vector<Row> rows = store.read_logs(crash_loops_query("@history@"), id);
   std::erase_if(rows, [&](const Row& row) { return row[0] != store.kind() || row[1] != id; });
+  // A table of the application's own does not tell that the loop has ended in a failure.
+  if (!job && !rows.empty() && !retry_advice(store.kind(), id).empty()) return std::nullopt;
   return worst_crash_loop(rows, queue_facts());
 }
 

@@ -7,7 +7,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/output.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/script.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -77,6 +79,32 @@ void drop_retried_jobs(inspect::QueueReader& reader, const presets::Queue& queue
     filter_by_view(reader, queue, "rerun", false, jobs);
 }
 
+// Its failure may be older than a day, if the queue has a failed state that confirms it.
+std::optional<GivenUpJob> find_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
+                                        const std::string& id) {
+  if (!can_give_up(reader, queue)) return std::nullopt;
+  const std::string condition = fmt::format("job_id LIKE @job@ AND {}",
+                                            has_failed_state(queue) ? "true" : failed_in_last_day);
+  std::vector<GivenUpJob> jobs =
+      stored_failures(reader, queue, condition, given_up_jobs_max, key_values(queue, id));
+  drop_retried_jobs(reader, queue, jobs);
+  return jobs.empty() ? std::nullopt : std::optional(jobs.front());
+}
+
+std::string way_to_retry(const presets::Queue& queue, const GivenUpJob& job) {
+  if (queue.settings.table && !has_failed_state(queue)) {
+    const presets::TableOptions& options = queue.settings.table->options;
+    return fmt::format("{}update its row in {}.{} as a requeue does: {}",
+                       options.fail_when.empty() ? "" : "give it another attempt, and ",
+                       queue.schema, queue.preset.table, options.requeue);
+  }
+  if (queue.preset.retry_fix.empty()) return "use the queue's own tools.";
+  const std::string its_queue = job.key.substr(std::min(job.id.size() + 1, job.key.size()));
+  return presets::fill_script(
+      presets::render(queue, queue.preset.retry_fix),
+      {{"id", job.id}, {"queue_name", json_text(nlohmann::json(its_queue))}});
+}
+
 }  // namespace
 
 std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const presets::Queue& queue) {
@@ -92,15 +120,15 @@ std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const preset
   }
 }
 
-std::optional<GivenUpJob> find_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
-                                        const std::string& id) {
-  if (!can_give_up(reader, queue)) return std::nullopt;
-  const std::string condition = fmt::format("job_id LIKE @job@ AND {}",
-                                            has_failed_state(queue) ? "true" : failed_in_last_day);
-  std::vector<GivenUpJob> jobs =
-      stored_failures(reader, queue, condition, given_up_jobs_max, key_values(queue, id));
-  drop_retried_jobs(reader, queue, jobs);
-  return jobs.empty() ? std::nullopt : std::optional(jobs.front());
+std::string retry_advice(const std::string& kind, const std::string& id) {
+  std::string advice;
+  QueueFacts* const facts = queue_facts();
+  if (facts == nullptr) return advice;
+  facts->read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
+    if (const std::optional<GivenUpJob> job = find_given_up(reader, queue, id))
+      advice = "To retry it, " + way_to_retry(queue, *job);
+  });
+  return advice;
 }
 
 }  // namespace ql3::cli::oncall

@@ -24,8 +24,7 @@ struct GivenUpJob {
 // Those of the last day, newest first, without jobs that were retried since. Throws StoreError.
 std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const presets::Queue& queue);
 
-// The same for one job. Its failure may be older, if the queue has a failed state that confirms it.
-std::optional<GivenUpJob> find_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
-                                        const std::string& id);
+// The queue's own way to retry a job of the command's database. Empty unless ql3 has given it up.
+std::string retry_advice(const std::string& kind, const std::string& id);
 
 }  // namespace ql3::cli::oncall

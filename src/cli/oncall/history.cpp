@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/oncall/given_up.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
 
@@ -90,13 +91,18 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   if (!last) {
     const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);
     if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;
+    if (const std::string retry = retry_advice(store.kind(), id); !retry.empty())
+      return start + ", because ql3 gave it up. " + retry;
     if (!store.can_read_logs()) return start + ", so there is nothing to recover.";
     return start +
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";
   }
-  if (last->has_failed)
-    return fmt::format("Job {} was not requeued, but failed {}.", id, last->text());
+  if (last->has_failed) {
+    const std::string retry = retry_advice(store.kind(), id);
+    return fmt::format("Job {} was not requeued, but failed {}.{}{}", id, last->text(),
+                       retry.empty() ? "" : " ", retry);
+  }
   std::string fate = "It awaits its next attempt or has ended";
   QueueFacts* const facts = queue_facts();
   if (const auto left =

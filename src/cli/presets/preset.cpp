@@ -85,6 +85,7 @@ void parse_preset_header(const std::string& header, Preset& preset) {
         fmt::format("preset {} needs one line \"-- {}: ...\"", preset.name, key));
   };
   preset.has_column_form = !directive_values(header, "Worker").empty();
+  preset.retry_fix = header_text(header, "Retry");
   preset.tag_url = header_text(header, "Tag-url");
   preset.releases = required("Releases");
   preset.default_schema = required("Schema");
@@ -268,6 +269,7 @@ Preset preset_for_table(const std::string& name, const std::string& kind, const 
     preset.column_options = named.column_options;
     preset.declared_views = named.declared_views;
     preset.default_schema = named.default_schema;
+    preset.retry_fix = named.retry_fix;
     preset.tag_url = form == Form::trigger ? named.tag_url : "";
     preset.install += named.install;
     preset.notes = named.notes + preset.notes;

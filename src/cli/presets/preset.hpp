@@ -54,6 +54,7 @@ struct Preset {
   std::pair<std::string, std::string> column_options;  // its --worker and --started
   DeclaredViews declared_views;
   std::string timeout_fix;  // advice about the queue's own time limit
+  std::string retry_fix;    // how to retry the failed job @id@
   std::string tag_url;      // the usual argument of ql3 run --tag-url, if the driver needs that
 
   // Scripts, in which render() replaces the placeholders of the reserved names.

@@ -55,6 +55,8 @@ constexpr ReservedName reserved_names[] = {
     {"ql3_given.key_names()", "@key_names@"},
     {"ql3_given.releases()", "'@releases@'"},
     {"ql3_given.repair()", "'@repair@'"},
+    {"ql3_given.job_id()", "@id@"},
+    {"ql3_given.job_queue()", "@queue_name@"},
     {"ql3_given.column_remedy()", "'@column_remedy@'"},
     // The arguments of the queries in queues/inspect
     {"ql3_given.since()", "@since@"},

@@ -1,0 +1,44 @@
+"""A job that ql3 gave up is no dead end."""
+
+import re
+
+from suite import needs_failed_state, scenario
+from wrapped_queue import INSTALLED
+
+BOSS = """const {{ PgBoss }} = await import(require.resolve("pg-boss")), boss = new PgBoss(process.env.DATABASE_URL);
+          await boss.start(); await {}; await boss.stop({{ graceful: false }})"""
+RAILS = 'ActiveRecord::Base.establish_connection(adapter: "postgresql", database: ENV.fetch("PGDATABASE"));'
+
+
+def in_procrastinate_shell(site, line):
+    (site.folder / "retry_app.py").write_text("import procrastinate\napp = procrastinate.App(connector=procrastinate.PsycopgConnector())\n")
+    site.execute("python3", "-m", "procrastinate", "--app", "retry_app.app", "shell", *line.split(), PYTHONPATH=INSTALLED / "procrastinate")
+
+
+# The part of the advice that a user runs, and how. The other libraries have no program here that could run it.
+RETRIES = {
+    "graphile_worker": (r"run: (.*)", lambda site, statement: site.db.rows(statement)),
+    "tasks": (r"does: (.*)", lambda site, changes: site.db.rows(f"UPDATE tasks SET {changes} WHERE name = 'bad'")),
+    "pg_boss": (r"call (.*\)),", lambda site, call: site.execute(
+        "node", "-e", f"(async () => {{ {BOSS.format(call)} }})()", NODE_PATH=INSTALLED / "pg_boss/node_modules")),
+    "procrastinate": (r'enter "(.*?)"', in_procrastinate_shell),
+    "delayed_job": (r"call (.*\))", lambda site, call: site.execute("ruby", "-ractive_record", "-rdelayed_job_active_record", "-e", RAILS + call)),
+}
+
+
+@scenario(needs_failed_state, no_watcher=True, ci=("graphile_worker",))
+def advice_retries_the_job(site):
+    site.supervise(attach=("--max-deaths", "1"))
+    site.hold("survivor", "kept")
+    site.hold("victim", "bad").kill()
+    site.await_state("bad", "failed")
+    [advice] = re.findall(r"To retry it, .*", site.ql3("explain", site.kind, site.ids["bad"]))
+    site.has(site.ql3("requeue", site.kind, site.ids["bad"], "--reason", "it is fixed", "--yes", codes=(1,)), advice,
+             "ql3 requeue gives the advice of ql3 explain")
+    site.ok("To retry" not in site.ql3("explain", site.kind, site.ids["kept"]), "a running job gets none")
+    if site.kind in RETRIES:
+        pattern, run = RETRIES[site.kind]
+        run(site, re.search(pattern, advice)[1])
+        site.hold("successor", "bad")
+        site.finish("bad")
+        site.ok("To retry" not in site.ql3("explain", site.kind, site.ids["bad"]), "the advice runs the job again, and then ends")
