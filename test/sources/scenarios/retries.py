@@ -42,3 +42,4 @@ def advice_retries_the_job(site):
         site.hold("successor", "bad")
         site.finish("bad")
         site.ok("To retry" not in site.ql3("explain", site.kind, site.ids["bad"]), "the advice runs the job again, and then ends")
+        del site.ids["bad"]  # the comparison with the truth would take its retry for a requeue
