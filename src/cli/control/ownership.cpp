@@ -24,7 +24,8 @@ constexpr const char* transfer_shared_script =
     ;
 
 constexpr const char* transfer_start =
-    R"(-- Gives ql3's objects to role @heir_name@. Run this only if role @former_name@ has owned the job table.
+    R"(-- Gives ql3's objects to role @heir_name@.
+-- Run this only if role @former_name@ has owned the job table.
 -- It needs a superuser, or a member of both roles. Repeat it if it times out.
 BEGIN;
 SET LOCAL search_path = pg_catalog, pg_temp;

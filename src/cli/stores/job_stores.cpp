@@ -18,8 +18,8 @@ namespace {
 
 // An operator's personal login may not be a member of the owner yet.
 constexpr const char* other_roles_sources_query = R"(
-SELECT format('%s.ql3_watch_sources: connect as role "%3$s", because role "%2$s" is not a member of its owner',
-              relnamespace::regnamespace, session_user, pg_get_userbyid(relowner))
+SELECT format('%s.ql3_watch_sources: connect as role "%s"; "%s" is not a member of its owner',
+              relnamespace::regnamespace, pg_get_userbyid(relowner), session_user)
   FROM pg_class
  WHERE relname = 'ql3_watch_sources' AND relkind = 'r'
    AND NOT pg_has_role(session_user, relowner, 'MEMBER')
