@@ -5,7 +5,7 @@ CREATE TABLE oracle.job (id text PRIMARY KEY, status text NOT NULL, listed boole
 CREATE TABLE oracle.control (
   id text PRIMARY KEY, state text NOT NULL, owner text, token uuid, version bigint NOT NULL, expired boolean NOT NULL DEFAULT false,
   waits boolean NOT NULL DEFAULT false, due boolean NOT NULL DEFAULT true, failures int NOT NULL DEFAULT 0, status text NOT NULL,
-  ended text, answer text);
+  ended text, answer text, was_running boolean NOT NULL DEFAULT false);
 CREATE TABLE oracle.page (token uuid PRIMARY KEY, owner text);
 
 CREATE FUNCTION oracle.is_left(c oracle.control, who text) RETURNS boolean LANGUAGE sql AS $$
@@ -35,7 +35,7 @@ BEGIN
       changed := j.status <> c.status;
       IF c.state = 'manual' OR (c.state = 'claimed' AND NOT c.expired) OR (c.state = 'retry' AND c.waits)
          OR (NOT changed AND (oracle.is_left(c, who) OR (c.state = 'resolved' AND c.waits))) THEN CONTINUE; END IF;
-      fails := CASE WHEN changed THEN 0 WHEN c.state = 'claimed' OR (c.state = 'retry' AND c.owner <> who) THEN c.failures + 1 ELSE c.failures END;
+      fails := CASE WHEN changed THEN 0 WHEN c.state = 'claimed' OR (c.state = 'retry' AND c.owner <> who AND NOT c.was_running) THEN c.failures + 1 ELSE c.failures END;
       UPDATE oracle.control SET state = 'claimed', owner = who, token = t, version = c.version + 1, expired = false, waits = false, due = true,
              failures = fails, status = j.status, ended = NULL, answer = NULL WHERE id = j.id;
     END LOOP;
@@ -73,7 +73,7 @@ BEGIN
   IF moved IS NOT NULL THEN RETURN moved; END IF;
   IF how = 'manual' THEN RETURN oracle.put(target, 'manual', false, false, c.failures, request, 'settled'); END IF;
   PERFORM oracle.put(target, 'retry', delay <> '0', true, CASE WHEN note = 'running' THEN 0 WHEN next IS NOT NULL THEN c.failures ELSE c.failures + 1 END, request, 'settled');
-  UPDATE oracle.control SET owner = next WHERE id = target;
+  UPDATE oracle.control SET owner = next, was_running = note IS NOT DISTINCT FROM 'running' WHERE id = target;
   RETURN 'settled';
 END $$;
 
