@@ -73,7 +73,7 @@ def watcher_is_removed(site):
     watcher.terminate()
     watcher.wait(DEADLINE)
     site.has(site.ql3("setup", "--yes"), "its watcher is not running", "the setup says that the watcher is absent")
-    site.has(findings(site)["no_watcher"]["fix"], "ql3 setup --no-watcher", "and doctor offers the wrappers")
+    site.has(findings(site)["no_watcher"]["fix"], f"ql3 setup --kind {site.kind} --no-watcher", "and doctor offers the wrappers")
     site.ql3("setup", "--yes", "--max-deaths", "7")
     site.ok(not by_wrappers(site), "a change of options keeps the party")
     site.ql3("setup", "--yes", "--no-watcher")
