@@ -1,5 +1,6 @@
 #include "cli/control/ownership.hpp"
 
+#include <map>
 #include <vector>
 
 #include <fmt/format.h>
@@ -33,12 +34,19 @@ SET LOCAL citus.enable_ddl_propagation = off;
 SET LOCAL lock_timeout = '500ms';
 )";
 
-// A pattern for the other tables that a requeue may use. A library has either a schema or a prefix
-// of its own.
+// A pattern for the library's other tables that ql3 uses. An application can keep any library in
+// its own schema, so the schema proves nothing.
 std::string library_tables(const presets::Preset& preset) {
-  if (preset.declared) return preset.name == "pgqueuer" ? "^pgqueuer_" : "^$";
-  if (preset.default_schema != "public") return "^";
-  return "^" + preset.kind + "_";
+  static const std::map<std::string, std::string> patterns = {
+      {"graphile-worker", "^_private_(job_queues|tasks)$"},
+      {"oban", "^oban_(peers|producers)$"},
+      {"pg-boss", "^(instance|queue|version)$"},
+      {"pgqueuer", "^pgqueuer_log(_id_seq)?$"},
+      {"procrastinate", "^procrastinate_"},
+      {"river", "^river_queue$"},
+      {"solid-queue", "^solid_queue_"}};
+  const auto found = patterns.find(preset.name);
+  return found == patterns.end() ? "^$" : found->second;
 }
 
 }  // namespace
