@@ -29,6 +29,8 @@ DECLARE
   records constant regclass := 'ql3_home.records';
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM ql3_home.records_meaning() THEN
+    -- Without its record, a job that was retried would be reported as given up.
+    UPDATE ql3_home.deaths SET died_at = least(died_at, now() - interval '1 day') WHERE failed;
     DELETE FROM ql3_home.records;
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, ql3_home.records_meaning());
   END IF;

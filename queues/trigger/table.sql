@@ -40,6 +40,9 @@ DECLARE
   records constant regclass := 'ql3_home.records';
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM ql3_home.records_meaning() THEN
+    -- A record shows that a failed job was retried. Without it, only its age keeps the failure from being reported.
+    UPDATE ql3_home.deaths SET died_at = least(died_at, now() - interval '1 day')
+     WHERE failed AND job_id IN (SELECT id::text COLLATE "C" FROM ql3_home.records);
     DELETE FROM ql3_home.records;
     DROP TABLE IF EXISTS ql3_home.endings, ql3_home.takes;
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, ql3_home.records_meaning());

@@ -75,3 +75,14 @@ def more_failures_than_are_listed(site):
     site.ok(lines >= {(time, job) for job, time in listed.items()}, "and so does --verbose")
     site.sql("DELETE FROM oban_jobs WHERE id <> %(id)s", id=oldest)
     site.same(list(failures(site)), [oldest], "newer failures that have ended hide no older one")
+
+
+@scenario(only("tasks", "tasks_no_trigger", because="a library has a failed state"), ci=["tasks"], no_watcher=True)
+def new_condition_revives_no_failure(site):
+    left, _ = give_up(site, "left", "retried")
+    site.sql(RETRIES[site.kind], id=site.ids["retried"])
+    site.hold("heir", "retried")
+    site.finish("retried")
+    site.ql3("setup", "--yes", "--kind", site.kind, "--running", "status IN ('running', 'starting')")
+    site.same(list(failures(site)), [left] * site.source.has_trigger, "a change of --running lists no job that was retried")
+    del site.ids["retried"]
