@@ -293,7 +293,7 @@ DECLARE
   fate text;
 BEGIN
   SELECT id::uuid, name::text, retry_count::integer, retry_limit::integer, retry_backoff::boolean, retry_delay::integer,
-         retry_delay_max::integer, heartbeat_on::timestamptz, keep_until::timestamptz, start_after::timestamptz
+         retry_delay_max::integer, heartbeat_on::timestamptz, keep_until::timestamptz, start_after::timestamptz, policy::text
     INTO job
     FROM ql3_queue.jobs
    WHERE name = substr(death.job_id, length(judged_id) + 2) COLLATE "default" AND id = judged_id::uuid;
@@ -303,7 +303,9 @@ BEGIN
   ELSIF death.deaths > 1 THEN
     retry_at := now() + job.retry_delay * interval '1 second';
   END IF;
-  IF death.deaths > 1 THEN
+  -- Under the other policies, a job in state retry holds its key's only place. In a stately queue, the next job
+  -- would overtake it, and fail at its first error.
+  IF death.deaths > 1 AND coalesce(job.policy, 'standard') IN ('standard', 'short', 'singleton') THEN
     retry_at := retry_at + ql3_home.spread(judged_id, evidence, death, stop, job.retry_limit - job.retry_count);
   END IF;
 

@@ -87,3 +87,16 @@ def delay_ends_before_the_queues_timeout(site):
     delays = site.sql(f"""SELECT max(date_part('epoch', {site.own('delay_end')}('4', NULL, deaths, now(), id) - now()))::integer
                             FROM {site.own('incarnations')}, generate_series(1, 4) AS deaths GROUP BY deaths ORDER BY deaths""")
     site.same([each for (each,) in delays], [10, 15, 15, 15] if site.kind == "pgqueuer" else [10, 20, 40, 80], "no death has a longer delay")
+
+
+@scenario(only("pg_boss", because="no other queue has a single place for a retry"), no_watcher=True)
+def stately_job_keeps_its_start(site):
+    site.supervise(attach=LIMIT)
+    control_delays(site, "10 days", "0")
+    site.hold("survivor", "kept")
+    die_once(site, *JOBS)
+    worker = site.hold("second", *JOBS)
+    site.sql("UPDATE pgboss.job SET policy = 'stately', singleton_key = id")
+    worker.kill()
+    first, _, last = until(lambda: start_times(site), "a start time for each job")
+    site.same([(last - first).days, site.starts("kept")], [0, ["survivor"]], "its jobs get no spread")
