@@ -162,8 +162,17 @@ void log_obstacles(const SetupRequest& request) {
   }
 }
 
-std::vector<SourceName> install_queues(const SetupRequest& request) {
+bool has_obstacle(const SetupRequest& request) {
+  inspect::QueueReader reader(connection_to(request.database));
+  return std::ranges::any_of(
+      installed_queues(reader.connection(), request),
+      [&](const presets::Queue& queue) { return obstacle_of(reader, queue).has_value(); });
+}
+
+std::vector<SourceName> install_queues(SetupRequest request) {
   check_selection(request);
+  // An option that recovery does not need must not fail a deploy.
+  request.reinstalls = request.reinstalls && !has_obstacle(request);
   if (request.consent.dry_run && print_transfer(request)) return {};
   reject_published_tables(request);
   try {

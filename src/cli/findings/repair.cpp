@@ -49,6 +49,17 @@ std::set<std::string> names_in_option(const char* option, const std::string& val
   return names;
 }
 
+// The statement may name a column of another table in the same way, so only job.NAME counts.
+bool names_job_column(const char* option, const std::string& statement,
+                      const std::set<std::string>& columns) {
+  const std::vector<presets::SqlToken> tokens = presets::split_sql(option, statement);
+  for (std::size_t at = 2; at < tokens.size(); ++at) {
+    if (tokens[at - 2].is("job") && tokens[at - 1].is(".") && columns.contains(tokens[at].value))
+      return true;
+  }
+  return false;
+}
+
 std::set<std::string> present_columns(Connection& connection, const presets::Queue& queue) {
   std::set<std::string> names;
   for (const oncall::Row& row : oncall::fetch(
@@ -94,6 +105,12 @@ std::optional<Finding> find_stale_options(inspect::QueueReader& reader, const pr
     words.insert(words.end(), {option.name, presets::shell_word(value)});
     stops_recovery |= option.is_for_recovery;
   }
+  for (const auto& [name, value] : {std::pair("--then", table.options.then),
+                                    std::pair("--then-failed", queue.settings.then_failed)}) {
+    if (!names_job_column(name, value, lost)) continue;
+    stale.emplace_back(name);
+    words.insert(words.end(), {name, presets::shell_word(value)});
+  }
   if (stale.empty()) return std::nullopt;
 
   const std::string& kind = queue.settings.kind;
@@ -101,7 +118,7 @@ std::optional<Finding> find_stale_options(inspect::QueueReader& reader, const pr
       fmt::format("the table has lost a column of {}{}", fmt::join(stale, ", "),
                   lost.empty() ? "" : fmt::format(": \"{}\"", fmt::join(lost, "\", \"")));
   return damage_finding(kind, {text, !stops_recovery},
-                        "put the column's new name in this command, and run it: " +
+                        "rename or remove that column in this command, and run it: " +
                             setup_command(kind, fmt::to_string(fmt::join(words, " "))));
 }
 

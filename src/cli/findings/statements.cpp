@@ -55,7 +55,9 @@ std::optional<Finding> examine_statement(inspect::QueueReader& reader, const pre
                  fmt::format("{} would keep a dead worker's job marked as running: {} (with the "
                              "search path {})",
                              option, plan.error, plan.path),
-                 "correct the statement, or qualify its names: " + command);
+                 "grant the job table's owner any privilege that it lacks; or correct the "
+                 "statement, or qualify its names: " +
+                     command);
 }
 
 }  // namespace

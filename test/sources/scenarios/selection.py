@@ -77,3 +77,10 @@ def kind_admits_a_new_role(site):
         site.ql3("setup", "--kind", site.kind, *consent)
         admitted.append(site.db.value("SELECT has_schema_privilege(%s, 'ql3_queue_tasks', 'USAGE')", role))
     site.same(admitted, [False, True], "--kind installs an intact queue again, but only with consent")
+
+
+@scenario(BY_WRAPPERS, only("tasks", because="the check does not depend on the source"), no_watcher=True)
+def dropped_column_fails_no_deploy(site):
+    site.set_up("--ignore-columns", "priority")
+    site.db.rows("ALTER TABLE tasks DROP priority")
+    site.has(site.ql3("setup", "--kind", site.kind, "--yes"), "--ignore-columns", "an option that recovery does not need is a warning")
