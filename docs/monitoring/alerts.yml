@@ -90,3 +90,8 @@ groups:
         expr: changes(ql3_start_timestamp_seconds[30m]) >= 3
         labels: {severity: page}
         annotations: {summary: "a watcher or supervisor has restarted 3 times in 30 minutes", runbook: "docs/3-operate/alerts.md#ql3keepsrestarting"}
+      - alert: Ql3QueueUnchecked
+        expr: max by (kind) (ql3_findings{check="other_owner"}) unless on (kind) ql3_source_jobs
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "no reporter has a login that can read this queue", runbook: "docs/3-operate/alerts.md#ql3queueunchecked"}

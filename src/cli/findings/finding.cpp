@@ -84,6 +84,8 @@ std::string Report::headline() const {
   if (items == 0) {
     if (overview.kinds.empty() && !overview.sees_dispatches)
       return "Neither jobs nor dispatches were checked";
+    if (std::ranges::count(findings, "other_owner", &Finding::check) > 0)
+      return "No problem among this role's queues; those of another role were not checked";
     return overview.is_partial ? "No problem among the oldest jobs"
                                : checked_summary(overview.kinds);
   }

@@ -80,8 +80,8 @@ class ReportingPass {
     }
     log_new(std::move(problems));
     for (const findings::Finding& each : report.findings) {
-      if (each.check == "not_set_up" && is_selected(each.kind) &&
-          unreported_.insert(each.kind).second)
+      if ((each.check == "not_set_up" || each.check == "other_owner") && !each.kind.empty() &&
+          is_selected(each.kind) && unreported_.insert(each.kind).second)
         log::warn("{}: {}: {}", each.heading(), each.text, each.fix);
     }
   }
@@ -123,7 +123,7 @@ class ReportingPass {
   const bool has_extension_;
   findings::Examiner examiner_;
   std::map<std::string, std::string> logged_;
-  std::set<std::string> unreported_;                  // kinds that were logged as not set up
+  std::set<std::string> unreported_;                  // kinds that were logged as not checked
   std::map<std::string, std::int64_t> last_entries_;  // by schema
 };
 

@@ -218,3 +218,16 @@ tests:
           - exp_labels: {severity: page, instance: crashing}
             exp_annotations: {summary: "a watcher or supervisor has restarted 3 times in 30 minutes", runbook: "docs/3-operate/alerts.md#ql3keepsrestarting"}
       - {eval_time: 40m, alertname: Ql3KeepsRestarting}
+  - name: Ql3QueueUnchecked
+    interval: 1m
+    input_series:
+      - {series: 'ql3_findings{kind="mail",check="other_owner",level="warn"}', values: '1x20'}
+      - {series: 'ql3_findings{kind="job",check="other_owner",level="warn"}', values: '1x20'}
+      - {series: 'ql3_source_jobs{kind="mail",state="alive",instance="second"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Ql3QueueUnchecked}
+      - eval_time: 6m
+        alertname: Ql3QueueUnchecked
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: job}
+            exp_annotations: {summary: "no reporter has a login that can read this queue", runbook: "docs/3-operate/alerts.md#ql3queueunchecked"}
