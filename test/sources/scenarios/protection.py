@@ -157,10 +157,11 @@ def preset_calls_no_overload(site):
     site.same(site.state("lost"), "failed" if site.source.can_fail else "waiting", "nor does the transition")
 
 
-@scenario(alone, in_a_table, no_watcher=True)
+@scenario(alone, in_a_table, no_watcher=True, extended=True)
 def upgrade_activates_the_limit(site):
-    set_up_last_release(site, "--max-runtime", "1s")
-    worker = site.hold("old", "hung", program=build_cli(listed_commits()[-1]))
+    released = build_cli("1d5ed872")  # the only release whose wrappers recover without enforcing the limit
+    site.execute(released, "setup", "--yes", *site.source.watch_options, "--max-runtime", "1s")
+    worker = site.hold("old", "hung", program=released)
     site.ok("limit_not_enforced" in findings(site), "doctor reports a limit without effect")
     site.has(site.ql3("setup", "--yes"), "had no effect without a watcher", "the upgrade says that it activates the limit")
     site.ok(worker.expect("has overrun --max-runtime"), "which a wrapper of that release then enforces")

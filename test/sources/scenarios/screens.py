@@ -72,10 +72,13 @@ def worker_is_under_its_own_queue(site):
     site.set_up()
     site.db.rows("CREATE TABLE a_mails (id int PRIMARY KEY, status text)")
     site.ql3("setup", "--yes", *MAILS)
-    site.await_renewal(site.hold("busy", "job"))
-    site.stand_by()
-    site.same([each["kind"] for each in findings(site, "protected")], [site.kind], "a worker is under the queue whose job it took")
-    site.same([each["kind"] for each in findings(site, "tag_unseen")], [None], "one that took no job is under none")
+    busy, idle = site.hold("busy", "job"), site.stand_by()
+
+    def kinds_of(worker):
+        return {each["kind"] for each in site.json("doctor", codes=(0, 1))["findings"] if (each["subject"] or "").endswith(f":{worker.pid}")}
+
+    site.same(until(lambda: kinds_of(busy), "the busy worker"), {site.kind}, "a worker is under the queue whose job it took")
+    site.same(until(lambda: kinds_of(idle), "the idle worker"), {None}, "one that took no job is under none")
 
 
 @scenario(only("watch", because="only a watcher keeps healthy jobs out of its control database"), ci=("tasks",))
