@@ -94,9 +94,11 @@ std::optional<GivenUpJob> find_given_up(inspect::QueueReader& reader, const pres
 std::string way_to_retry(const presets::Queue& queue, const GivenUpJob& job) {
   if (queue.settings.table && !has_failed_state(queue)) {
     const presets::TableOptions& options = queue.settings.table->options;
-    return fmt::format("{}update its row in {}.{} as a requeue does: {}",
-                       options.fail_when.empty() ? "" : "give it another attempt, and ",
-                       queue.schema, queue.preset.table, options.requeue);
+    return fmt::format(
+        "make sure that its row in {1}.{2} is still failed, {0}and update it as a requeue does: "
+        "{3}",
+        options.fail_when.empty() ? "" : "give it another attempt, ", queue.schema,
+        queue.preset.table, options.requeue);
   }
   if (queue.preset.retry_fix.empty()) return "use the queue's own tools.";
   const std::string its_queue = job.key.substr(std::min(job.id.size() + 1, job.key.size()));
