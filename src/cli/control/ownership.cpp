@@ -93,6 +93,7 @@ std::string transfer_script(Connection& connection, const OwnerChange& change,
     if (!own || own->former != change.former || own->heir != change.heir) continue;
     kinds.push_back(own->kind);
     values["schema"] = presets::sql_literal(queue.schema);
+    values["table"] = presets::sql_literal(queue.preset.table);
     values["library_tables"] = presets::sql_literal(library_tables(queue.preset));
     queue.trusts_installer = true;
     script +=

@@ -4,6 +4,7 @@ DO $$
 DECLARE
   heir constant name := @heir_name@;
   place constant oid := (SELECT oid FROM pg_namespace WHERE nspname = @schema@);
+  jobs constant oid := (SELECT oid FROM pg_class WHERE relnamespace = place AND relname = @table@);
   statement text;
 BEGIN
   IF NOT (has_schema_privilege(heir, place, 'USAGE') AND has_schema_privilege(heir, place, 'CREATE')) THEN
@@ -13,7 +14,8 @@ BEGIN
     SELECT format(CASE WHEN relrowsecurity THEN 'ALTER TABLE %s OWNER TO %I' ELSE 'GRANT ALL ON %s TO %I' END,
                   oid::regclass, heir)
       FROM pg_class
-     WHERE relnamespace = place AND relkind IN ('r', 'p', 'S') AND relname ~ @library_tables@ AND relname !~ '^ql3_'
+     WHERE (relnamespace = place AND relkind IN ('r', 'p', 'S') AND relname ~ @library_tables@
+            OR oid IN (SELECT relid FROM pg_partition_tree(jobs)))
        AND pg_get_userbyid(relowner) = @former_name@ AND NOT pg_has_role(heir, relowner, 'USAGE')
   LOOP
     EXECUTE statement;
