@@ -5,7 +5,7 @@ import re
 from release import build_cli, listed_commits
 from suite import PROGRAM, only, scenario, until
 from suite.sessions import SessionWorker
-from tap import DEADLINE
+from tap import DEADLINE, EXTENDED
 
 from scenarios.wrappers import alone, by_wrappers, findings, in_a_table, lose, on_requeue
 
@@ -14,10 +14,6 @@ def add_stranger(site):
     role = f"stranger_{site.database}"
     site.admin.rows(f"CREATE ROLE {role} LOGIN; GRANT CREATE ON SCHEMA public TO {role}")
     return site.connect(role)
-
-
-def set_up_last_release(site, *options):
-    site.execute(build_cli(listed_commits()[-1]), "setup", "--yes", *site.source.watch_options, *options)
 
 
 @scenario(alone, in_a_table, no_watcher=True)
@@ -141,7 +137,8 @@ OVERLOADS = (("||", "text", "integer", "text"), ("=", "varchar", "varchar", "boo
 @scenario(alone, only("django_tasks_db", "delayed_job", "laravel", "pgqueuer", because="only a declared option runs on the owner's whole path"),
           no_watcher=True)
 def preset_calls_no_overload(site):
-    set_up_last_release(site)
+    # Up to 1.6.0, the stored options were not qualified. CI builds only the last release.
+    site.execute(build_cli("1d5ed872" if EXTENDED else listed_commits()[-1]), "setup", "--yes", *site.source.watch_options)
     stranger = add_stranger(site)
     stranger.rows("CREATE FUNCTION json_agg(record) RETURNS json LANGUAGE plpgsql AS $$ BEGIN RAISE 'borrowed'; END $$")
     site.set_up(*(("--on-death", "fail") if site.source.can_fail else ()))
