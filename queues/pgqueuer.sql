@@ -32,13 +32,24 @@
 -- on_failure="hold". Schedules are not covered.
 
 -- Section: install
--- pgqueuer takes a dead worker's job over after 30 s. That death would not count, so no delay may last as long.
-CREATE OR REPLACE FUNCTION ql3_home.spread_window() RETURNS interval
-LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;
-
+-- pgqueuer takes a dead worker's job over after 30 s. That death would not count, so no crash delay may last as long.
 CREATE OR REPLACE FUNCTION ql3_home.crash_delay(deaths integer) RETURNS interval LANGUAGE sql IMMUTABLE AS $$
 SELECT least(5 * 2 ^ least(deaths, 10), 15) * interval '1 second'
 $$;
+
+-- That timeout does not apply to a queued job, which can therefore wait for the whole spread.
+CREATE OR REPLACE FUNCTION ql3_home.can_postpone() RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT true $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.postpone(job_id text, job_keys text[], delay interval) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  its_id constant bigint := (SELECT id FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys));
+  start_at constant timestamptz := now() + delay;
+BEGIN
+  PERFORM ql3_home.enter_owner_path();
+  EXECUTE format('UPDATE %s SET execute_after = greatest(execute_after, $2) WHERE id OPERATOR(pg_catalog.=) $1', 'ql3_queue.jobs')
+    USING its_id, start_at;
+END $$;
 
 -- pgqueuer reads a job's status and its statistics from the log. Both tables may have a prefix.
 CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void

@@ -28,7 +28,7 @@ DECLARE
   due_at constant timestamptz := since + ql3_home.crash_delay(deaths);
   crashed_at timestamptz;
 BEGIN
-  IF deaths + 2 = ql3_home.max_deaths() THEN
+  IF deaths + 2 = ql3_home.max_deaths() AND NOT ql3_home.can_postpone() THEN
     crashed_at := ql3_home.crashed_at(its_id, its_keys, since, worker);
   END IF;
   IF crashed_at IS NULL THEN

@@ -81,12 +81,16 @@ DECLARE
   may_have_limits constant boolean := NOT must_fail AND NOT ql3_home.has_fail_when()
                                       AND current_setting('ql3_cache.unlimited', true) IS DISTINCT FROM 'on';
   known record;
+  delay interval;
   unused text;
 BEGIN
   SELECT * INTO known FROM ql3_home.find_attempt(wanted) LIMIT 1;
   known.deaths := greatest(known.deaths, CASE WHEN stop = 'shutdown' THEN 0 ELSE death.deaths END);
   IF may_have_limits THEN
     PERFORM ql3_home.require_attempt(judged_id, known.keys, false);
+  END IF;
+  IF ql3_home.can_postpone() AND NOT must_fail AND death.deaths > 1 THEN
+    delay := ql3_home.spread(judged_id, evidence, death, stop, NULL);
   END IF;
   unused := ql3_home.before_requeue(judged_id, CASE WHEN death.failed THEN 0 ELSE known.deaths END);
 
@@ -101,9 +105,11 @@ BEGIN
   END IF;
   IF must_fail THEN
     PERFORM ql3_home.log_failure(judged_id);
+  ELSIF delay > '0' THEN
+    PERFORM ql3_home.postpone(judged_id, known.keys, delay);
   END IF;
   unused := ql3_home.after_requeue(judged_id, must_fail);
-  RETURN CASE WHEN must_fail THEN 'failed' ELSE 'requeued' END;
+  RETURN CASE WHEN must_fail THEN 'failed' WHEN delay > '0' THEN 'delayed' ELSE 'requeued' END;
 END $$;
 
 -- Up to revision 8, an operator's requeue at the limit was stored as a failure.

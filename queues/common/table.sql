@@ -125,6 +125,12 @@ END $$;
 -- What the library does besides --fail when a job fails. A preset that declares the options may replace it.
 CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
 
+-- Such a preset may also replace these two, if its library has a start time. The spread then postpones
+-- the requeued job, and does not lengthen its crash delay.
+CREATE OR REPLACE FUNCTION ql3_home.can_postpone() RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT false $$;
+CREATE OR REPLACE FUNCTION ql3_home.postpone(job_id text, job_keys text[], delay interval) RETURNS void
+LANGUAGE sql AS $$ SELECT $$;
+
 CREATE VIEW ql3_inline.column_damage AS
 SELECT coalesce(
          (SELECT format(CASE WHEN a.attname IS NULL THEN 'the table has no column %I'

@@ -12,12 +12,13 @@ STARTS = {
     "graphile_worker": ("run_at", "run_at = now()"),
     "oban": ("scheduled_at", "state = 'available', scheduled_at = timezone('UTC', now())"),
     "pg_boss": ("start_after", "start_after = now()"),
+    "pgqueuer": ("execute_after", "execute_after = now()"),
     "procrastinate": ("scheduled_at", "scheduled_at = now()"),
     "river": ("scheduled_at", "state = 'available', scheduled_at = now()")}
 
 
 def has_spread(source, _):
-    return "the source has no spread" if source.kind in ("solid_queue", "pgqueuer", "laravel") else None
+    return "the source has no spread" if source.kind in ("solid_queue", "laravel") else None
 
 
 def control_delays(site, window, crash_delay):
@@ -37,7 +38,7 @@ def die_once(site, *jobs):
 
 def start_times(site):
     """Those of JOBS, once all have one."""
-    if site.source.is_table:
+    if site.kind not in STARTS:
         times = dict(site.sql(f"SELECT id, due_at FROM {site.own('delayed_jobs')}()"))
     elif all(site.state(job) == "waiting" for job in JOBS):
         times = dict(site.sql(f"SELECT id::text, {STARTS[site.kind][0]} FROM {site.source.table}"))
@@ -50,7 +51,7 @@ def start_times(site):
 def check_spread(site):
     first, second, third = until(lambda: start_times(site), "a start time for each job")
     site.ok(min(second - first, third - second).total_seconds() > 60, "the start times lie apart", f"{first}, {second}, {third}")
-    if site.source.is_table:
+    if site.kind not in STARTS:
         site.sql("UPDATE delays SET spread = '0'")
     else:
         site.sql(f"UPDATE {site.source.table} SET {STARTS[site.kind][1]} WHERE id::text = ANY (%(ids)s)", ids=[site.ids[job] for job in JOBS])
@@ -60,7 +61,7 @@ def check_spread(site):
     site.same([site.starts(job) for job in (*JOBS, "kept")], [["first", "second", "third"]] * 3 + [["survivor"]], "the jobs finish")
 
 
-@scenario(needs_slots, has_spread, ci=["pg_boss", "tasks"], no_watcher=True)
+@scenario(needs_slots, has_spread, ci=["pg_boss", "pgqueuer", "tasks"], no_watcher=True)
 def last_attempts_start_apart(site):
     site.supervise(attach=LIMIT)
     control_delays(site, "10 days", "0")
