@@ -27,11 +27,13 @@ CREATE INDEX IF NOT EXISTS ql3_home_requeued_at ON ql3_home.records (requeued_at
 DO $$
 DECLARE
   records constant regclass := 'ql3_home.records';
+  has_same_key constant boolean :=
+    substring(obj_description(records, 'pg_class') FROM ' with ID .*') = substring(ql3_home.records_meaning() FROM ' with ID .*')
+    AND (SELECT atttypid FROM pg_attribute WHERE attrelid = records AND attname = 'id') = 'ql3_queue.id_type'::regtype;
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM ql3_home.records_meaning() THEN
-    -- Without its record, a job that was retried would be reported as given up.
-    UPDATE ql3_home.deaths SET died_at = least(died_at, now() - interval '1 day') WHERE failed;
-    DELETE FROM ql3_home.records;
+    -- The record of a failure counts no death, and shows that the job has not been retried.
+    DELETE FROM ql3_home.records WHERE (has_same_key AND row_xmin IS NULL AND deaths = 0) IS NOT TRUE;
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, ql3_home.records_meaning());
   END IF;
   IF pg_typeof((NULL::ql3_home.records).id) <> 'ql3_queue.id_type'::regtype THEN

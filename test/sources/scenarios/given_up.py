@@ -84,5 +84,5 @@ def new_condition_revives_no_failure(site):
     site.hold("heir", "retried")
     site.finish("retried")
     site.ql3("setup", "--yes", "--kind", site.kind, "--running", "status IN ('running', 'starting')")
-    site.same(list(failures(site)), [left] * site.source.has_trigger, "a change of --running lists no job that was retried")
+    site.same(list(failures(site)), [left], "a change of --running keeps the failed job, and lists none that was retried")
     del site.ids["retried"]
