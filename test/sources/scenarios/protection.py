@@ -162,3 +162,17 @@ def upgrade_activates_the_limit(site):
     site.ok("limit_not_enforced" in findings(site), "doctor reports a limit without effect")
     site.has(site.ql3("setup", "--yes"), "had no effect without a watcher", "the upgrade says that it activates the limit")
     site.ok(worker.expect("has overrun --max-runtime"), "which a wrapper of that release then enforces")
+
+
+@scenario(only("oban", because="the check reads only the trigger's text"), only("no_watcher", because="the check needs no supervisor"), no_watcher=True)
+def trigger_only_seems_to_name_a_table(site):
+    site.db.rows("CREATE SCHEMA boss CREATE TABLE job () CREATE TABLE warning ()")
+    site.supervise()
+    for statement, is_reported in (("RAISE WARNING 'taken from job'", False),
+                                   ("PERFORM (WITH Job AS (SELECT 1 AS n) SELECT n FROM job)", False),
+                                   ("PERFORM (WITH a AS (SELECT), job (n) AS MATERIALIZED (SELECT 1) SELECT n FROM job)", False),
+                                   ("PERFORM (WITH a AS (SELECT 1 FROM job AS j) TABLE a)", True)):
+        site.db.rows(f"""CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {statement}; RETURN NULL; END $$;
+                         CREATE TRIGGER note AFTER UPDATE ON oban_jobs FOR EACH ROW EXECUTE FUNCTION note()""")
+        site.same("trigger_path" in findings(site, "warn"), is_reported, statement)
+        site.db.rows("DROP FUNCTION note CASCADE")

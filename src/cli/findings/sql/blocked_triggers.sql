@@ -17,10 +17,14 @@ WITH RECURSIVE schemas AS MATERIALIZED (
   SELECT trigger, coalesce(substring(part[3] FROM '^"(.*)"$'), lower(part[3]))::name,
          CASE WHEN part[2] IS NULL THEN part[1] ELSE '.' END COLLATE "C", part[4] IS NOT NULL
     FROM words JOIN pg_proc AS f ON proname = word AND pronamespace <> 'pg_catalog'::regnamespace,
+         LATERAL (SELECT coalesce(array_agg(lower(name[1])), '{}')
+                    FROM regexp_matches(prosrc, '([[:alnum:]_]+)[[:space:]]*(?:[(][^()]*[)])?[[:space:]]+as[[:space:]]*'
+                                                '(?:[(]|(?:not[[:space:]]+)?materialized)', 'gi') AS name) AS own (with_queries),
          regexp_matches(regexp_replace(prosrc, '(^|[[:space:]])(--.*|/[*][^*]*[*]/|raise +[a-z]+( +''[^'']*'')?)', '', 'gni'),
                         format('((?:from|join|into|update)[[:space:]]+|::|[.'']?)(%1$s[.])*(%1$s)([[:space:]]*[(])?',
                                '(?:"[^"]+"|[^][[:space:]"''.,;:()=<>|+*/%-]+)'), 'gi') AS part
    WHERE is_call AND NOT EXISTS (SELECT FROM unnest(proconfig) AS setting WHERE starts_with(setting, 'search_path='))
+     AND lower(part[3]) <> ALL (with_queries)
 ), objects AS (
   SELECT words.*, is_sequence, schemas.*
     FROM words,
