@@ -137,4 +137,9 @@ bool Attention::finish(std::chrono::steady_clock::time_point deadline) {
   return true;
 }
 
+bool Attention::has_unconfirmed() const {
+  return std::ranges::any_of(previous_,
+                             [&](const auto& each) { return !confirmed_.contains(each.first); });
+}
+
 }  // namespace ql3::cli::notify

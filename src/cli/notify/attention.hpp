@@ -40,6 +40,8 @@ class Attention {
 
   // What two checks in a row have agreed on, and the events.
   Causes confirmed() const { return confirmed_; }
+  // Whether the last check found a cause that the next one has yet to confirm.
+  bool has_unconfirmed() const;
 
  private:
   Causes read();

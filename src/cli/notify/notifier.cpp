@@ -89,6 +89,8 @@ void Notifier::deliver() {
                         confirmed_.size() - events};
   const Clock::Time now = BootClock::now();
   if (changes.started.empty() && changes.ended.empty() && fault_.empty()) return;
+  const bool is_all_clear = changes.open == 0 && std::ranges::none_of(unsent_, is_event);
+  if (is_all_clear && std::ranges::any_of(databases_, &Attention::has_unconfirmed)) return;
   if (now < next_attempt_ || quota_spent_until_ > now + (message_burst - 1) * message_period)
     return;
   const HttpAnswer answer =
