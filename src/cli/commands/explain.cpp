@@ -10,6 +10,7 @@
 #include "cli/findings/repair.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/given_up.hpp"
 #include "cli/oncall/history.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -126,8 +127,13 @@ Briefing with_fences(Briefing briefing, const std::string& kind) {
   oncall::QueueFacts* const facts = oncall::queue_facts();
   if (facts == nullptr) return briefing;
   for (const std::string& worker : facts->fenced_workers(kind, briefing.id)) {
-    briefing.summary +=
-        fmt::format(" The earlier attempt is fenced: worker {} cannot change the job.", worker);
+    const std::string effect = fmt::format("worker {} cannot change the job", worker);
+    // That advice ends the summary with a statement to copy.
+    if (oncall::retry_advice(kind, briefing.id).empty()) {
+      briefing.summary += fmt::format(" The earlier attempt is fenced: {}.", effect);
+    } else {
+      briefing.evidence.emplace_back("fenced", effect);
+    }
   }
   return briefing;
 }

@@ -34,7 +34,7 @@ std::string end_of_worker(const nlohmann::json& evidence) {
   return status ? fmt::format("exited with status {}", *status) : "exited";
 }
 
-// The extension and earlier releases store no fate. The preset knows that of a job's latest death.
+// Supervisors and earlier releases store no fate. The preset knows that of a job's latest death.
 Recovery recovery_in(const Row& row, bool is_latest_of_job) {
   const auto evidence = nlohmann::json::parse(row[4], nullptr, false);
   Recovery recovery{row[0], row[1], row[2], row[2], row.age(3)};
@@ -45,6 +45,13 @@ Recovery recovery_in(const Row& row, bool is_latest_of_job) {
   QueueFacts* const facts = queue_facts();
   recovery.has_failed = fate == "failed" || (fate.empty() && is_latest_of_job && facts != nullptr &&
                                              facts->was_failed(recovery.kind, recovery.id));
+
+  // The stored summary was written before the transition decided the job's fate.
+  if (const std::string role = inspect::text_of(evidence, "operator");
+      recovery.has_failed && !role.empty()) {
+    recovery.cause = "its attempt was ended by operator " + role;
+    recovery.brief_cause = recovery.cause;
+  }
 
   const std::string host = inspect::text_of(evidence, "host");
   if (const std::string end = end_of_worker(evidence); !end.empty() && !host.empty()) {

@@ -57,6 +57,7 @@ job_check check_from_history(const locked_control& control, instant clock) {
   if (last) {
     check = check_from_note(last->note, last->at);
     if (last->found_dead) check.result = job_state::dead;
+    check.was_just_applied = last->was_applied && clock < later(last->at, one_minute);
   }
   if (!handover) return check;
   bool const is_overdue = clock >= later(handover->since, handover_patience);
@@ -129,6 +130,7 @@ job_status job_classifier::classify(const listed_job& job, const std::optional<l
   if (!is_alive && control && control->is_incident_of(job.row)) {
     job_check const claimed = claimed_check(*control);
     check = decisive_check(check, claimed);
+    check.was_just_applied = claimed.was_just_applied;
     // A survey tells why the worker is dead, but not why the job has not been requeued.
     if (check.result == job_state::dead && control->ended_result == to_text(concluded_as::failed))
       check.reason = claimed.reason;

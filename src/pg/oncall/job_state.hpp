@@ -17,6 +17,7 @@ struct job_check {
   std::string_view reason = "no supervisor has checked this job";
   std::optional<instant> at;
   bool fresh = false;
+  bool was_just_applied = false;  // its transition may have committed since the source was read
 
   bool needs_force() const noexcept { return result == job_state::alive || result == job_state::unchecked; }
 };

@@ -32,6 +32,14 @@ void each_job_batch(source_reader& reader, Visit&& visit) {
   }
 }
 
+// The verdicts are read after the source, with a later snapshot. A job that was requeued in between is not dead.
+bool has_left_source(source_reader& reader, const listed_job& job, const job_status& status) {
+  if (!status.last_check.was_just_applied) return false;
+  wanted_row wanted{job.row.id, job.row.lost_at, false, {}};
+  reader.look_up_bare(&wanted, 1);
+  return !wanted.listed || !wanted.now.same_incident(job.row.run_id, job.row.status, job.row.lost_at);
+}
+
 struct job_filter {
   std::optional<std::string_view> state_name;
   std::optional<std::string_view> search;
@@ -96,7 +104,8 @@ void list_matching_jobs(source_reader& reader, job_filter filter, result_set& re
     for (const listed_job& job : jobs)
       if (ordered[job.position].job != nullptr) ordered[job.position].status = classifier.classify(job);
     for (const entry& each : std::span(ordered, jobs.size()))
-      if (each.job != nullptr && filter.accepts(*each.job, each.status))
+      if (each.job != nullptr && filter.accepts(*each.job, each.status) &&
+          !has_left_source(reader, *each.job, each.status))
         add_job_row(result, reader.from().kind, *each.job, each.status);
     return filter.room > 0;
   });
@@ -114,7 +123,8 @@ Datum sql_jobs(FunctionCallInfo fcinfo) {
     std::optional<listed_job> const job = read_listed_job(reader, given.id(1));
     if (!job) return;
     job_status const status = job_classifier(kind).classify(*job);
-    if (filter.skip == 0 && filter.accepts(*job, status)) add_job_row(result, kind, *job, status);
+    if (filter.skip == 0 && filter.accepts(*job, status) && !has_left_source(reader, *job, status))
+      add_job_row(result, kind, *job, status);
   });
   return Datum(0);
 }
@@ -147,14 +157,14 @@ void count_job_groups(const source& from, result_set& result) {
   each_job_batch(reader, [&](std::span<const listed_job> jobs, job_classifier& classifier) {
     seen += jobs.size();
     if (seen > counted_jobs_max) return false;
-    job_group group{&jobs.front(), classifier.classify_quickly(jobs.front(), controls), 1};
-    for (const listed_job& job : jobs.subspan(1)) {
+    std::optional<job_group> group;
+    for (const listed_job& job : jobs) {
       job_status const status = classifier.classify_quickly(job, controls);
-      if (group.absorb(job, status)) continue;
-      group.add_to(result, from.kind);
+      if (has_left_source(reader, job, status) || (group && group->absorb(job, status))) continue;
+      if (group) group->add_to(result, from.kind);
       group = {&job, status, 1};
     }
-    group.add_to(result, from.kind);
+    if (group) group->add_to(result, from.kind);
     return true;
   });
   check_first_rows(reader, counted_jobs_max, job_batch_size);

@@ -15,12 +15,13 @@ constexpr std::string_view requeue_verdict = "not_running";
 
 // Transitions may copy evidence into the queue's tables, so the operator's reason goes only to the audit log.
 constinit statement build_requeue_documents{
-    "SELECT jsonb_build_object('operator', $1, 'forced', $2, 'summary', 'requeued by operator ' || $1,"
-    "         'missing_since', (SELECT extract(epoch FROM CASE state WHEN 'alive' THEN checked_at ELSE changed_at END)"
-    "                             FROM ql3.workers WHERE kind = $6 AND worker = $5)),"
+    "SELECT evidence, evidence || jsonb_build_object('fate', 'failed'),"
     "       jsonb_build_object('state', $3, 'run_id', $4, 'worker', $5::jsonb)::text,"
     "       jsonb_build_object('state', 'requeued', 'forced', $2)::text,"
-    "       jsonb_build_object('state', 'discarded', 'forced', $2)::text",
+    "       jsonb_build_object('state', 'discarded', 'forced', $2)::text"
+    "  FROM jsonb_build_object('operator', $1, 'forced', $2, 'summary', 'requeued by operator ' || $1,"
+    "         'missing_since', (SELECT extract(epoch FROM CASE state WHEN 'alive' THEN checked_at ELSE changed_at END)"
+    "                             FROM ql3.workers WHERE kind = $6 AND worker = $5)) AS evidence",
     TEXTOID,
     BOOLOID,
     TEXTOID,
@@ -102,10 +103,11 @@ class operator_requeue {
     params values;
     values.text(acting_user()).boolean(request_.force).text(name_of(status_.shown));
     rows const documents = build_requeue_documents.run(values.text(job_.row.run_id).text(job_.worker).text(claim.kind));
-    evidence_given const evidence = read_evidence(documents.datum(0, 1, JSONBOID));
+    evidence_given evidence = read_evidence(documents.datum(0, 1, JSONBOID));
     if (!change.run_one({claim.id, job_.row.run_id, job_.row.lost_at, requeue_verdict, evidence.whole}))
       throw error(sqlstate::not_in_prerequisite_state, "the transition declined to requeue the job",
                   "Nothing was changed. The job may have just finished or restarted.");
+    if (change.has_discarded()) evidence = read_evidence(documents.datum(0, 2, JSONBOID));
     locked_control const row = still_held(claim);
     unsigned char digest[digest_size];
     conclusion_of(claim, requeue_verdict, evidence).digest(digest);
@@ -113,8 +115,8 @@ class operator_requeue {
     conclude_claim({&row, &reader_.from(), listing_of(row, &reader_.from()), clock_now()},
                    {requeue_verdict, evidence.kept, concluded_as::applied, {}}, digest, history);
     history.write();
-    audit({"requeue", claim.kind, claim.id, request_.reason, documents.text(0, 2),
-           documents.text(0, change.has_discarded() ? 4 : 3)});
+    audit({"requeue", claim.kind, claim.id, request_.reason, documents.text(0, 3),
+           documents.text(0, change.has_discarded() ? 5 : 4)});
   }
 
   requeue_request request_;

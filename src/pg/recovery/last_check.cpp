@@ -19,7 +19,7 @@ namespace {
 constinit statement select_last_check{
     "SELECT judgement_id, coalesce(note, evidence ->> 'summary', verdict, disposition), verdict, judged_at,"
     "       CASE result WHEN 'later' THEN (evidence ->> 'waited_at')::timestamptz END,"
-    "       (run_id, lost_at) IS DISTINCT FROM ($3, $4) FROM ql3.judgements"
+    "       (run_id, lost_at) IS DISTINCT FROM ($3, $4), result = 'concluded' FROM ql3.judgements"
     " WHERE kind BETWEEN $1 AND $1 AND id = $2"
     "   AND ((run_id, lost_at) IS DISTINCT FROM ($3, $4) OR (result <> 'expired'"
     "        AND (disposition, result) <> ('manual', 'parked') AND (result <> 'settled' OR evidence IS NULL)))"
@@ -52,7 +52,8 @@ history_stop scan_to_last_check(const locked_control& job) {
   std::string_view const note = keep_text(found.text(0, 2));
   // ql3 supervise postpones a dead job whose row is locked with a plain retry, which stores no verdict.
   bool const found_dead = found.maybe_text(0, 3) == to_text(probe_verdict::not_running) || note == lock_conflict_note;
-  return {found.number(0, 1), recorded_check{note, found_dead, found.time(0, 4), found.maybe_time(0, 5)}};
+  return {found.number(0, 1),
+          recorded_check{note, found_dead, found.time(0, 4), found.maybe_time(0, 5), found.boolean(0, 7)}};
 }
 
 }  // namespace

@@ -11,6 +11,7 @@ struct recorded_check {
   bool found_dead;
   instant at;
   std::optional<instant> waited_at;  // for a job that met a lock: its last vain wait
+  bool was_applied;
 };
 std::optional<recorded_check> read_last_check(const locked_control& job);
 
