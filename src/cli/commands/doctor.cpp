@@ -25,6 +25,7 @@ struct DoctorOptions {
   DatabaseOptions database;
   oncall::Seconds max_wait;
   oncall::Seconds max_age;
+  bool skips_other_owners = false;
   bool is_verbose = false;
   bool tests_notify = false;
   std::string notify_url;
@@ -124,7 +125,8 @@ findings::Report examine_for_doctor(const DoctorOptions& options) {
   findings::Examiner examiner(queue,
                               {.max_wait = options.max_wait.value_or(findings::default_max_wait),
                                .max_age = options.max_age,
-                               .covers_setup = true});
+                               .covers_setup = true,
+                               .skips_other_owners = options.skips_other_owners});
   findings::Report report;
   queue.read([&](inspect::QueueReader& reader) {
     Connection& connection = reader.connection();
@@ -165,6 +167,7 @@ Run declare_doctor(CLI::App& app) {
                "list each worker with its evidence, and the jobs that ql3 gave up");
   add_max_wait(app, options->max_wait, "default 5min");
   add_max_age(app, options->max_age);
+  add_own_queues(app, options->skips_other_owners);
   app.add_flag("--test-notify", options->tests_notify, "also post a test message to QL3_NOTIFY");
   app.footer(
       "Exit codes: 0 no failure, also with warnings; 1 a check failed; 4 database unreachable.\n"

@@ -31,6 +31,7 @@ struct StatusOptions {
   DatabaseOptions database;
   bool check = false;
   oncall::Seconds max_age;
+  bool skips_other_owners = false;
   oncall::Seconds max_wait;
 };
 
@@ -242,16 +243,25 @@ int status(const StatusOptions& given) {
   stores::JobStores stores(reading);
   Seen seen;
   seen.views = stores.control() != nullptr ? read_sections(reading) : empty_sections();
-  findings::Report report = findings::Examiner(*oncall::queue_facts(), {.max_wait = given.max_wait,
-                                                                        .max_age = given.max_age,
-                                                                        .oldest_jobs = 3,
-                                                                        .lists_shared_queues = true,
-                                                                        .counts_fates = true})
-                                .examine(stores.control());
+  findings::Report report =
+      findings::Examiner(*oncall::queue_facts(), {.max_wait = given.max_wait,
+                                                  .max_age = given.max_age,
+                                                  .oldest_jobs = 3,
+                                                  .lists_shared_queues = true,
+                                                  .counts_fates = true,
+                                                  .skips_other_owners = given.skips_other_owners})
+          .examine(stores.control());
+  // With the extension, another role's registry may hold only kinds that this login does see.
+  const bool misses_a_queue =
+      stores.control() == nullptr ||
+      std::ranges::any_of(report.findings, [](const findings::Finding& each) {
+        return each.check == "other_owner" && !each.kind.empty();
+      });
   // What --check or --max-wait asks for must not pass unseen.
   for (findings::Finding& each : report.findings) {
     const bool is_asked_for = each.kind == "dispatch" ? given.check : given.max_wait.has_value();
     if (is_asked_for && each.check == "unreadable" && !each.kind.empty()) each.is_advisory = false;
+    if (given.check && each.check == "other_owner" && misses_a_queue) each.is_advisory = false;
   }
   if (stores.control() != nullptr) {
     look_at_control(connection, options.json ? oldest_live_jobs(reading, report) : LiveJobs(),
@@ -280,6 +290,7 @@ Run declare_status(CLI::App& app) {
   add_database_options(app, options->database);
   app.add_flag("--check", options->check, "exit with status 1 if anything needs attention");
   add_max_age(app, options->max_age);
+  add_own_queues(app, options->skips_other_owners);
   add_max_wait(app, options->max_wait, "default: not checked");
   app.footer("Example: ql3 status --dsn postgres://app@localhost/app");
   return [options] { return status(*options); };

@@ -17,7 +17,8 @@ struct ExaminerOptions {
   // The overview also gets the queues that have no control database here; see stores::JobStores.
   bool lists_shared_queues = false;
   bool counts_fates = false;
-  bool needs_queue = false;  // an overview without any queue is a failure
+  bool needs_queue = false;         // an overview without any queue is a failure
+  bool skips_other_owners = false;  // --own-queues
 };
 
 // Thread rule: any thread.

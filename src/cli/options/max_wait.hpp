@@ -1,4 +1,4 @@
-// The options --max-wait and --max-age, which several commands take.
+// The options --max-wait, --max-age and --own-queues, which several commands take.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,11 @@ inline CLI::Option* add_max_wait(CLI::App& app, std::optional<std::int64_t>& int
 
 inline CLI::Option* add_max_age(CLI::App& app, std::optional<std::int64_t>& into) {
   return add_limit(app, "--max-age", into, "a job that has run for longer needs attention");
+}
+
+inline CLI::Option* add_own_queues(CLI::App& app, bool& into) {
+  return app.add_flag("--own-queues", into,
+                      "do not fail for the queues of other owners, which this login cannot check");
 }
 
 }  // namespace ql3::cli

@@ -1,0 +1,16 @@
+// Findings about the queues that an examination leaves out.
+#pragma once
+
+#include <string>
+
+#include "cli/findings/finding.hpp"
+#include "cli/inspect/reader.hpp"
+
+namespace ql3::cli::findings {
+
+Finding unreported_queue_finding(const presets::Queue& queue);
+Finding other_owner_finding(const presets::Queue& queue);
+// `obstacle` tells why this login cannot read that registry.
+Finding other_registry_finding(const std::string& obstacle, bool is_expected);
+
+}  // namespace ql3::cli::findings
