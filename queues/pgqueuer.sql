@@ -52,15 +52,16 @@ BEGIN
 END $$;
 
 -- pgqueuer reads a job's status and its statistics from the log. Both tables may have a prefix.
-CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void
+CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text, job_keys text[]) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   log constant text := format('%I.%I', ql3_given.schema(), ql3_given.table_name() || '_log');
+  its_id constant bigint := (SELECT id FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys));
 BEGIN
   IF ql3_home.table_or_none(log) = log THEN
     PERFORM ql3_home.enter_owner_path();
     EXECUTE format('INSERT INTO %s (job_id, status, entrypoint, priority)'
                    ' SELECT id, status, entrypoint, priority FROM %s WHERE id = $1', log, 'ql3_queue.jobs')
-      USING job_id::bigint;
+      USING its_id;
   END IF;
 END $$;

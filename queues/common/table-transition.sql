@@ -104,7 +104,7 @@ BEGIN
     PERFORM ql3_home.require_attempt(judged_id, known.keys, true);
   END IF;
   IF must_fail THEN
-    PERFORM ql3_home.log_failure(judged_id);
+    PERFORM ql3_home.log_failure(judged_id, known.keys);
   ELSIF delay > '0' THEN
     PERFORM ql3_home.postpone(judged_id, known.keys, delay);
   END IF;

@@ -123,7 +123,8 @@ BEGIN
 END $$;
 
 -- What the library does besides --fail when a job fails. A preset that declares the options may replace it.
-CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
+DROP FUNCTION IF EXISTS ql3_home.log_failure(text);
+CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text, job_keys text[]) RETURNS void LANGUAGE sql AS $$ SELECT $$;
 
 -- Such a preset may also replace these two, if its library has a start time. The spread then postpones
 -- the requeued job, and does not lengthen its crash delay.

@@ -116,6 +116,17 @@ def preset_keeps_its_notification(site):
     site.ok(until(lambda: site.sql("SELECT 1") and site.db.connection.notifies, "the notification"), "and idle workers are woken")
 
 
+@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True)
+def failure_is_logged_with_a_composite_key(site):
+    site.sql("ALTER TABLE pgqueuer DROP CONSTRAINT pgqueuer_pkey, ADD PRIMARY KEY (entrypoint, id)")
+    site.supervise(attach=("--max-deaths", "1"))
+    site.hold("survivor", "kept")
+    site.hold("victim", "lost").kill()
+    site.await_state("lost", "failed")
+    site.same(site.sql("SELECT job_id::text FROM pgqueuer_log WHERE status = 'failed'"), [(site.ids["lost"],)], "only that job is logged")
+    site.same(site.state("kept"), "running", "and the other keeps running")
+
+
 def statement_findings(site, **environment):
     doctor = site.start(PROGRAM, "--log-level", "error", "doctor", "--json", **environment)
     doctor.wait(DEADLINE)
