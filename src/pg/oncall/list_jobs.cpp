@@ -89,7 +89,8 @@ void add_job_row(result_set& result, std::string_view kind, const listed_job& jo
 // Classifies in the batch's order, in which each worker is loaded once, and returns rows in the source's order.
 void list_matching_jobs(source_reader& reader, job_filter filter, result_set& result) {
   struct entry {
-    const listed_job* job;  // nullptr unless it is to be returned
+    const listed_job* job;  // nullptr unless it matches
+    bool is_on_page;        // even if no earlier job drops out
     job_status status;
   };
   control_filter const controls(reader.from().kind);
@@ -99,14 +100,17 @@ void list_matching_jobs(source_reader& reader, job_filter filter, result_set& re
     for (const listed_job& job : jobs)
       if (accepts_all || filter.accepts(job, classifier.classify_quickly(job, controls)))
         ordered[job.position].job = &job;
-    for (entry& each : std::span(ordered, jobs.size()))
-      if (each.job != nullptr && !filter.takes_next()) each.job = nullptr;
+    job_filter page = filter;
+    for (entry& each : std::span(ordered, jobs.size())) each.is_on_page = each.job != nullptr && page.takes_next();
     for (const listed_job& job : jobs)
-      if (ordered[job.position].job != nullptr) ordered[job.position].status = classifier.classify(job);
-    for (const entry& each : std::span(ordered, jobs.size()))
-      if (each.job != nullptr && filter.accepts(*each.job, each.status) &&
-          !has_left_source(reader, *each.job, each.status))
+      if (ordered[job.position].is_on_page) ordered[job.position].status = classifier.classify(job);
+    for (entry& each : std::span(ordered, jobs.size())) {
+      if (each.job == nullptr || !filter.takes_next()) continue;
+      if (!each.is_on_page) each.status = classifier.classify(*each.job);
+      if (filter.accepts(*each.job, each.status) && !has_left_source(reader, *each.job, each.status))
         add_job_row(result, reader.from().kind, *each.job, each.status);
+      else ++filter.room;  // a caller takes a short page for the last one
+    }
     return filter.room > 0;
   });
   require_readable(reader);
