@@ -171,6 +171,7 @@ def trigger_only_seems_to_name_a_table(site):
     for statement, is_reported in (("RAISE WARNING 'taken from job'", False),
                                    ("PERFORM (WITH Job AS (SELECT 1 AS n) SELECT n FROM job)", False),
                                    ("PERFORM (WITH a AS (SELECT), job (n) AS MATERIALIZED (SELECT 1) SELECT n FROM job)", False),
+                                   ("WITH job AS (SELECT) INSERT INTO job SELECT FROM job", True),
                                    ("PERFORM (WITH a AS (SELECT 1 FROM job AS j) TABLE a)", True)):
         site.db.rows(f"""CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {statement}; RETURN NULL; END $$;
                          CREATE TRIGGER note AFTER UPDATE ON oban_jobs FOR EACH ROW EXECUTE FUNCTION note()""")

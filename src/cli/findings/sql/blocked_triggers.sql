@@ -24,7 +24,8 @@ WITH RECURSIVE schemas AS MATERIALIZED (
                         format('((?:from|join|into|update)[[:space:]]+|::|[.'']?)(%1$s[.])*(%1$s)([[:space:]]*[(])?',
                                '(?:"[^"]+"|[^][[:space:]"''.,;:()=<>|+*/%-]+)'), 'gi') AS part
    WHERE is_call AND NOT EXISTS (SELECT FROM unnest(proconfig) AS setting WHERE starts_with(setting, 'search_path='))
-     AND lower(part[3]) <> ALL (with_queries)
+     -- A WITH query cannot be the target of a write.
+     AND (lower(part[3]) <> ALL (with_queries) OR part[1] ~* '^(into|update)')
 ), objects AS (
   SELECT words.*, is_sequence, schemas.*
     FROM words,
