@@ -28,7 +28,7 @@ DO $$
 DECLARE
   records constant regclass := 'ql3_home.records';
   has_same_key constant boolean :=
-    substring(obj_description(records, 'pg_class') FROM ' with ID .*') = substring(ql3_home.records_meaning() FROM ' with ID .*')
+    right(obj_description(records, 'pg_class'), length(ql3_home.key_meaning())) = ql3_home.key_meaning()
     AND (SELECT atttypid FROM pg_attribute WHERE attrelid = records AND attname = 'id') = 'ql3_queue.id_type'::regtype;
 BEGIN
   IF obj_description(records, 'pg_class') IS DISTINCT FROM ql3_home.records_meaning() THEN

@@ -24,6 +24,10 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT @requeue_columns@::name[] $$;
 CREATE OR REPLACE FUNCTION ql3_home.records_meaning() RETURNS text
 LANGUAGE sql IMMUTABLE AS $$ SELECT @meaning@ $$;
 
+-- The end of records_meaning(), which does not depend on --running.
+CREATE OR REPLACE FUNCTION ql3_home.key_meaning() RETURNS text
+LANGUAGE sql IMMUTABLE AS $$ SELECT @key_meaning@ $$;
+
 CREATE OR REPLACE FUNCTION ql3_home.repair_command() RETURNS text
 LANGUAGE sql IMMUTABLE AS $$ SELECT '@repair@' $$;
 

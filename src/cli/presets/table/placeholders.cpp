@@ -142,10 +142,14 @@ std::string running_columns(const JobTable& table, bool with_json) {
   return sql_literal(array_parameter(names));
 }
 
+std::string key_meaning_of(const JobTable& table) {
+  return " with ID " + KeySql(table.key, "ql3").id("");
+}
+
 // Changes whenever the records that were made so far stop being evidence.
-std::string meaning_of(const JobTable& table, const KeySql& key) {
+std::string meaning_of(const JobTable& table) {
   const std::string running = qualified_condition(table.options.running, table.columns, "");
-  return sql_literal(fmt::format("ql3 records of {} with ID {}", running, key.id("")));
+  return sql_literal("ql3 records of " + running + key_meaning_of(table));
 }
 
 // An empty name stands for the whole table.
@@ -202,7 +206,8 @@ ScriptValues table_placeholders(const JobTable& table, const std::string& name,
       {"is_wanted_row", is_wanted_row},
       {"key_names", sql_literal(array_parameter(key_names)) + "::name[]"},
       {"required_columns", required_columns(table)},
-      {"meaning", meaning_of(table, KeySql(table.key, "ql3"))},
+      {"meaning", meaning_of(table)},
+      {"key_meaning", sql_literal(key_meaning_of(table))},
       // In the planner's units. Without an index for the ID, each job's lookup repeats the scan.
       {"scan_cost_max", key.is_indexed_id() ? "2000" : "200"},
       {"search_path", search_path + "pg_temp"},
