@@ -372,6 +372,9 @@ def presumed_worker_takes_no_job(site):
               [FENCED] * 4, "the worker can neither end its jobs nor take one")
     site.same(site.state("last"), "failed" if site.source.last_attempt else "waiting", "a presumption is a death for each job")
     site.has(site.ql3("explain", site.kind, site.ids["job"]), f"is fenced: worker {worker.tag}", "ql3 explain reports the fence")
+    if site.source.last_attempt:
+        summary, _, evidence = site.ql3("explain", site.kind, site.ids["last"]).partition("\n")
+        site.same(["fenced" in summary, "fenced" in evidence], [False, True], "but not after a failed job's retry statement")
     site.same(outcome(Late(site).take, "job"), None, "another worker takes the job")
 
 
