@@ -188,11 +188,12 @@ def pruning_keeps_needed_rows(world):
     busy, idle = world.start().take(1), world.start()
     second_holder = world.start()
     second_holder.write("UPDATE jobs SET attempts = attempts + 1")
-    for host in (second_holder, busy, idle):
+    sole_holder = world.start().take(2)
+    for host in (second_holder, sole_holder, busy, idle):
         host.exit()
     world.skip(3 * 3600)
     world.rows(f"SELECT {HOME}_incarnation_prune()")
-    assert world.state(1) == "exited" and not idle.column("id"), "only the exit that no job names is deleted"
+    assert world.state(1) == world.state(2) == "exited" and not idle.column("id"), "only the exit that no job names is deleted"
 
 
 @case(variants=[("children", True, [], json.dumps([{"is_session": True, "pid": 0, "age": 0}])),
