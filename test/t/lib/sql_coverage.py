@@ -15,11 +15,14 @@ DIRECTORY = os.environ.get("QL3_COVERAGE")
 SETTINGS = ("shared_preload_libraries=plpgsql,plpgsql_check", "plpgsql_check.profiler=on",
             "plpgsql_check.profiler_max_shared_chunks=100000") if DIRECTORY else ()
 # A function's name and its number of lines tell the adapters apart, and are the same for a common function in every source.
+# With --kind, the prefix of the names differs from the name of their schema.
 STATEMENTS = r"""
-SELECT substr(proname, length(nspname) - length('queue_') + 2), cardinality(lines), s.stmtid, s.lineno, btrim(lines[s.lineno]),
+SELECT substr(proname, length(prefix) + 1), cardinality(lines), s.stmtid, s.lineno, btrim(lines[s.lineno]),
        coalesce(s.exec_stmts, 0) + coalesce(s.exec_stmts_err, 0)
-  FROM (SELECT p.oid, proname, nspname, string_to_array(prosrc, E'\n') AS lines
+  FROM (SELECT p.oid, proname, prefix, string_to_array(prosrc, E'\n') AS lines
           FROM pg_proc AS p JOIN pg_namespace AS n ON n.oid = pronamespace JOIN pg_language AS l ON l.oid = prolang
+          JOIN (SELECT pronamespace, substring(proname FROM '^(.*_)incarnation_prune$') FROM pg_proc) AS own (home, prefix)
+            ON home = n.oid AND starts_with(proname, prefix)
          WHERE lanname = 'plpgsql' AND starts_with(nspname, 'ql3_queue_') OFFSET 0) AS f,
        coverage.statements(f.oid) AS s
  WHERE s.lineno > 0"""
