@@ -1,8 +1,13 @@
 """A source upgrades in place while its jobs run."""
 
-from release import build_cli
-from suite import only, only_tables, scenario
+import shutil
+from pathlib import Path
+
+from release import build_cli, output
+from suite import needs_failed_state, only, only_tables, scenario
 from suite.sessions import SessionWorker
+from tap import ROOT
+from wrapped import PROGRAM
 
 
 @scenario(only_tables, extended=True)
@@ -36,3 +41,42 @@ def attach_commits_during_a_check(site):
     site.ok(reader.value(f"SELECT {site.own('intact')}(true)"), "the check reports no damage")
     site.same(reader.value(f"SELECT count(*) FROM {site.own('source')}"), 2, "the source lists both jobs")
     reader.rows("COMMIT")
+
+
+def is_preset_of_wrappers(source, mode):
+    if "--preset" not in source.attach_options:
+        return "the source has no preset file"
+    return None if mode == "no_watcher" else "the files are the same in every mode"
+
+
+def program_with_preset_of(commit, site):
+    """A copy of the CLI, which reads this release's files for the source's preset."""
+    program, share = site.folder / "bin/ql3", site.folder / "share/ql3"
+    program.parent.mkdir()
+    shutil.copy(PROGRAM, program)
+    shutil.copytree(Path(ROOT, "queues"), share / "queues")
+    for name in output("git", "-C", ROOT, "ls-tree", "-r", "--name-only", commit, "queues").split():
+        if Path(name).stem in (site.source.preset, f"{site.source.preset}-column"):
+            (share / name).write_text(output("git", "-C", ROOT, "show", f"{commit}:{name}"))
+    return program
+
+
+@scenario(is_preset_of_wrappers, needs_failed_state, ci=["pgqueuer"], no_watcher=True)
+def preset_written_for_a_release(site):
+    """The presets of 1.7.0 stand for those that users have written."""
+    program = program_with_preset_of("1dddebd2", site)
+    site.execute(program, "attach", *site.source.attach_options, "--max-deaths", "2", "--install-only", "--yes")
+    site.execute(program, "setup", "--yes")
+    site.stand_by()
+    site.hold("survivor", "kept")
+    site.hold("first", "bad").kill()
+    site.await_state("bad", "waiting")
+    if site.source.is_table:
+        site.sql(f"CREATE OR REPLACE FUNCTION {site.own('crash_delay')}(deaths integer) RETURNS interval LANGUAGE sql AS $$ SELECT interval '0' $$")
+    site.hold("second", "bad").kill()
+    site.await_state("bad", "failed")
+    site.same([site.starts("bad"), site.starts("kept"), site.state("kept")], [["first", "second"], ["survivor"], "running"],
+              "it requeues a dead worker's job, and fails it at the limit")
+    site.has(site.execute(program, "explain", "--", site.kind, site.ids["bad"]), "To retry it", "ql3 explain knows of the failure")
+    if site.kind == "pgqueuer":
+        site.same(site.sql("SELECT job_id::text FROM pgqueuer_log WHERE status = 'failed'"), [(site.ids["bad"],)], "its log_failure is called")
