@@ -14,8 +14,9 @@ Finding unreported_queue_finding(const presets::Queue& queue) {
 }
 
 Finding other_owner_finding(const presets::Queue& queue) {
-  Finding finding = warning("other_owner", "this login cannot check its jobs",
-                            fmt::format(R"(check and report them as role "{}")", queue.owner));
+  Finding finding =
+      warning("other_owner", "this login cannot check its jobs",
+              fmt::format(R"(check and report them as role "{}")", queue.last_owner()));
   finding.is_event = true;
   return finding.of(queue.settings.kind);
 }

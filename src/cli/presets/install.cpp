@@ -100,7 +100,7 @@ void install_objects(const ConnectionOptions& database, Connection& connection, 
 }  // namespace
 
 bool is_owner_login(Connection& connection, const Queue& queue) {
-  const Parameter parameters[] = {queue.owner};
+  const Parameter parameters[] = {queue.last_owner()};
   const Result role = connection.query(
       "SELECT rolname = $1::name OR NOT rolsuper AND pg_catalog.pg_has_role(rolname, $1::name, "
       "'USAGE')"

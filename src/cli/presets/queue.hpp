@@ -54,6 +54,8 @@ struct Queue {
 
   // The schema for the preset's tables and functions.
   std::string home() const;
+  // The table's owner. If the table is gone, that of the installed objects.
+  const std::string& last_owner() const { return owner.empty() ? installer : owner; }
 };
 
 // The revision from which objects can have a schema of their own.

@@ -23,8 +23,9 @@ std::string kinds_hint(Connection& queue) {
 void throw_no_queue(Connection& queue, const SetupRequest& request, const std::string& refusal) {
   const std::string place = describe_database(queue);
   if (!refusal.empty() && request.is_standalone) {
-    throw StoreError("55000", {"cannot set up " + refusal, "",
-                               "To leave that queue out, name the others with --kind."});
+    const char* const hint =
+        request.kinds.empty() ? "To leave that queue out, name the others with --kind." : "";
+    throw StoreError("55000", {"cannot set up " + refusal, "", hint});
   }
   if (!refusal.empty()) {
     throw StoreError("55000",
