@@ -80,15 +80,12 @@ void drop_retried_jobs(inspect::QueueReader& reader, const presets::Queue& queue
 }
 
 // Its failure may be older than a day, if the queue has a failed state that confirms it.
-std::optional<GivenUpJob> find_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
-                                        const std::string& id) {
-  if (!can_give_up(reader, queue)) return std::nullopt;
+std::vector<GivenUpJob> failures_of(inspect::QueueReader& reader, const presets::Queue& queue,
+                                    const std::string& id) {
+  if (!can_give_up(reader, queue)) return {};
   const std::string condition = fmt::format("job_id LIKE @job@ AND {}",
                                             has_failed_state(queue) ? "true" : failed_in_last_day);
-  std::vector<GivenUpJob> jobs =
-      stored_failures(reader, queue, condition, given_up_jobs_max, key_values(queue, id));
-  drop_retried_jobs(reader, queue, jobs);
-  return jobs.empty() ? std::nullopt : std::optional(jobs.front());
+  return stored_failures(reader, queue, condition, given_up_jobs_max, key_values(queue, id));
 }
 
 std::string way_to_retry(const presets::Queue& queue, const GivenUpJob& job) {
@@ -122,15 +119,22 @@ std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const preset
   }
 }
 
-std::string retry_advice(const std::string& kind, const std::string& id) {
-  std::string advice;
+FailureState read_failure_state(const std::string& kind, const std::string& id) {
+  FailureState state;
   QueueFacts* const facts = queue_facts();
-  if (facts == nullptr) return advice;
+  if (facts == nullptr) return state;
   facts->read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
-    if (const std::optional<GivenUpJob> job = find_given_up(reader, queue, id))
-      advice = "To retry it, " + way_to_retry(queue, *job);
+    std::vector<GivenUpJob> jobs = failures_of(reader, queue, id);
+    if (jobs.empty()) return;
+    drop_retried_jobs(reader, queue, jobs);
+    state.has_ended = jobs.empty();
+    if (!state.has_ended) state.retry_advice = "To retry it, " + way_to_retry(queue, jobs.front());
   });
-  return advice;
+  return state;
+}
+
+std::string retry_advice(const std::string& kind, const std::string& id) {
+  return read_failure_state(kind, id).retry_advice;
 }
 
 }  // namespace ql3::cli::oncall

@@ -3,7 +3,6 @@
 
 #include <compare>
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +23,13 @@ struct GivenUpJob {
 // Those of the last day, newest first, without jobs that were retried since. Throws StoreError.
 std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const presets::Queue& queue);
 
-// The queue's own way to retry a job of the command's database. Empty unless ql3 has given it up.
+struct FailureState {
+  bool has_ended = false;    // ql3 gave the job up, but its queue no longer has it as failed
+  std::string retry_advice;  // the queue's own way to retry the job, while it is given up
+};
+
+// Both concern a job of the command's database.
+FailureState read_failure_state(const std::string& kind, const std::string& id);
 std::string retry_advice(const std::string& kind, const std::string& id);
 
 }  // namespace ql3::cli::oncall

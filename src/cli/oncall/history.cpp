@@ -106,9 +106,11 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
            "id.";
   }
   if (last->has_failed) {
-    const std::string retry = retry_advice(store.kind(), id);
+    const FailureState state = read_failure_state(store.kind(), id);
+    const std::string sequel =
+        state.has_ended ? "It has since been retried or removed." : state.retry_advice;
     return fmt::format("Job {} was not requeued, but failed {}.{}{}", id, last->text(),
-                       retry.empty() ? "" : " ", retry);
+                       sequel.empty() ? "" : " ", sequel);
   }
   std::string fate = "It awaits its next attempt or has ended";
   QueueFacts* const facts = queue_facts();

@@ -41,5 +41,7 @@ def advice_retries_the_job(site):
         run(site, re.search(pattern, advice)[1])
         site.hold("successor", "bad")
         site.finish("bad")
-        site.ok("To retry" not in site.ql3("explain", site.kind, site.ids["bad"]), "the advice runs the job again, and then ends")
+        explanation = site.ql3("explain", site.kind, site.ids["bad"])
+        site.ok("To retry" not in explanation, "the advice runs the job again, and then ends")
+        site.has(explanation, "It has since been retried or removed", "ql3 explain no longer leaves it at the failure")
         del site.ids["bad"]  # the comparison with the truth would take its retry for a requeue
