@@ -103,9 +103,7 @@ BEGIN
   IF may_have_limits THEN
     PERFORM ql3_home.require_attempt(judged_id, known.keys, true);
   END IF;
-  IF must_fail THEN
-    PERFORM ql3_home.log_failure(judged_id, known.keys);
-  ELSIF delay > '0' THEN
+  IF delay > '0' THEN
     PERFORM ql3_home.postpone(judged_id, known.keys, delay);
   END IF;
   unused := ql3_home.after_requeue(judged_id, must_fail);

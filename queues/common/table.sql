@@ -126,7 +126,7 @@ END $$;
 -- either form. The second can also find a row that has a composite key.
 CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text) RETURNS void LANGUAGE sql AS $$ SELECT $$;
 CREATE OR REPLACE FUNCTION ql3_home.log_failure(job_id text, job_keys text[]) RETURNS void
-LANGUAGE sql AS $$ SELECT ql3_home.log_failure(job_id) $$;
+LANGUAGE sql SET search_path = pg_catalog, pg_temp AS $$ SELECT ql3_home.log_failure(job_id) $$;
 
 -- Such a preset may also replace these two, if its library has a start time. The spread then postpones
 -- the requeued job, and does not lengthen its crash delay.

@@ -127,6 +127,17 @@ def failure_is_logged_with_a_composite_key(site):
     site.same(site.state("kept"), "running", "and the other keeps running")
 
 
+@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True)
+def failure_is_logged_before_the_statement(site):
+    site.supervise(attach=("--max-deaths", "1", "--then-failed", "DELETE FROM pgqueuer WHERE id = job.id"))
+    site.hold("survivor", "kept")
+    site.hold("victim", "lost").kill()
+    until(lambda: not site.sql("SELECT 1 FROM pgqueuer WHERE id = %(id)s", id=site.ids["lost"]), "the statement to delete the job")
+    site.same(site.sql("SELECT job_id::text FROM pgqueuer_log WHERE status = 'failed'"), [(site.ids["lost"],)], "the log has the failure")
+    site.same(site.state("kept"), "running", "and the other job keeps running")
+    del site.ids["lost"]  # the comparison with the truth would take it for finished
+
+
 def statement_findings(site, **environment):
     doctor = site.start(PROGRAM, "--log-level", "error", "doctor", "--json", **environment)
     doctor.wait(DEADLINE)

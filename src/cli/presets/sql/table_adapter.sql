@@ -70,6 +70,8 @@ DECLARE
 BEGIN
   IF ql3_fails THEN
     @fail_statement@
+    -- The statements below may delete the row.
+    PERFORM ql3_home.log_failure(ql3_id, ql3_keys);
   ELSE
     @requeue_statement@
   END IF;
