@@ -19,22 +19,28 @@ BEGIN
              AND (i.shutdown_until IS NULL OR i.id NOT IN (SELECT ql3_home.shut_down())));
 END $$;
 
+-- With revision 8, a dead worker's jobs may have waited for a turn for longer than the spread lasts. They
+-- would all be due at the upgrade, and fail with the bad one. So their offsets count from the upgrade.
+UPDATE ql3_home.turns SET began_at = now() WHERE ql3_given.installed_revision() = 8;
+
 -- The end of the delay of a job with earlier deaths, which counts from `since`. Before the last attempt,
 -- the offset of spread.sql follows. A long job has used up its delay, so its offset counts from the crash.
 -- --fail-when tells only whether this attempt was the last, so only --max-deaths counts here.
-CREATE OR REPLACE FUNCTION ql3_home.delay_end(its_id text, its_keys text[], deaths integer, since timestamptz, worker text)
+CREATE OR REPLACE FUNCTION ql3_home.delay_end(its_id text, its_keys text[], deaths integer, since timestamptz, its_worker text)
 RETURNS timestamptz LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   due_at constant timestamptz := since + ql3_home.crash_delay(deaths);
   crashed_at timestamptz;
+  upgraded_at timestamptz;
 BEGIN
   IF deaths + 2 = ql3_home.max_deaths() AND NOT ql3_home.can_postpone() THEN
-    crashed_at := ql3_home.crashed_at(its_id, its_keys, since, worker);
+    crashed_at := ql3_home.crashed_at(its_id, its_keys, since, its_worker);
   END IF;
   IF crashed_at IS NULL THEN
     RETURN due_at;
   END IF;
-  RETURN greatest(due_at, crashed_at) + ql3_home.spread_offset(
+  SELECT max(t.began_at) INTO upgraded_at FROM ql3_home.turns AS t WHERE t.worker = its_worker;
+  RETURN greatest(due_at, crashed_at, upgraded_at) + ql3_home.spread_offset(
            CASE WHEN its_id COLLATE "C" ~ '^[0-9]{1,18}$' THEN its_id::bigint - 1 ELSE hashtext(its_id COLLATE "C") END);
 END $$;
 

@@ -4,10 +4,12 @@ import shutil
 from pathlib import Path
 
 from release import build_cli, output
-from suite import needs_failed_state, only, only_tables, scenario
+from suite import needs_failed_state, needs_slots, only, only_tables, scenario, until
 from suite.sessions import SessionWorker
 from tap import ROOT
 from wrapped import PROGRAM
+
+from scenarios import spread
 
 
 @scenario(only_tables, extended=True)
@@ -80,3 +82,31 @@ def preset_written_for_a_release(site):
     site.has(site.execute(program, "explain", "--", site.kind, site.ids["bad"]), "To retry it", "ql3 explain knows of the failure")
     if site.kind == "pgqueuer":
         site.same(site.sql("SELECT job_id::text FROM pgqueuer_log WHERE status = 'failed'"), [(site.ids["bad"],)], "its log_failure is called")
+
+
+def spreads_its_crash_delay(source, mode):
+    if not source.is_table or source.kind in spread.STARTS:
+        return "its spread counts from the requeue"
+    return None if mode == "no_watcher" else "the source computes the delay for every mode"
+
+
+@scenario(needs_slots, spread.has_spread, spreads_its_crash_delay, ci=["tasks"], no_watcher=True)
+def spread_begins_at_the_upgrade(site):
+    """With 1.7.0, a job may have waited for its turn for longer than the spread lasts."""
+    released = build_cli("1dddebd2")
+    site.execute(released, "attach", *site.source.attach_options, *spread.LIMIT, "--install-only", "--yes")
+    site.execute(released, "setup", "--yes")
+    site.stand_by()
+    site.hold("survivor", "kept")
+    spread.die_once(site, *spread.JOBS)
+    site.hold("second", *spread.JOBS).kill()
+    until(lambda: "waiting" in map(site.state, spread.JOBS), "the first turn")
+    site.execute(released, "pause", site.kind, "--reason", "the test reads the delays")
+    upgraded_at = site.db.value("SELECT now()")
+    site.set_up()
+    spread.control_delays(site, "0", "0")
+    site.same(site.sql(f"SELECT due_at >= %(time)s FROM {site.own('delay_ends')}()", time=upgraded_at), [(True,)] * 2,
+              "the offsets of the two other jobs count from the upgrade")
+    site.ql3("resume", site.kind, "--reason", "they are read")
+    until(lambda: all(site.state(job) == "waiting" for job in spread.JOBS), "all jobs to be back, although none has ended")
+    site.same([site.state("kept"), site.starts("kept")], ["running", ["survivor"]], "the live job is left alone")
