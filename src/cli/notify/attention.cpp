@@ -13,6 +13,17 @@
 
 namespace ql3::cli::notify {
 
+namespace {
+
+// Of its kind, or of all kinds if it has none.
+bool hides_causes(const findings::Finding& finding) {
+  if (finding.check == "other_owner") return !finding.kind.empty();
+  return finding.needs_attention() &&
+         (finding.status_name() == "unreadable" || finding.check == "unreachable");
+}
+
+}  // namespace
+
 Attention::Attention(const std::optional<ConnectionOptions>& control,
                      const ConnectionOptions& queue, std::string name,
                      std::vector<std::string> kinds, const findings::ExaminerOptions& examining)
@@ -71,8 +82,8 @@ Causes Attention::read() {
     if (count > 1) causes.at(key).text += fmt::format(" (and {} more like it)", count - 1);
   }
   // What cannot be seen has not ended.
-  for (const findings::Finding& each : report.attention()) {
-    if (each.status_name() != "unreadable" && each.check != "unreachable") continue;
+  for (const findings::Finding& each : report.findings) {
+    if (!hides_causes(each)) continue;
     for (const auto& [key, cause] : previous_) {
       if (each.kind.empty() || cause.kind == each.kind) causes.emplace(key, cause);
     }

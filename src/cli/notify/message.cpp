@@ -63,7 +63,7 @@ std::string message_summary(const Changes& changes) {
   if (changes.open == 1) return "1 item needs attention";
   if (announces("given_up")) return "at least one job has failed";
   if (announces("worker_restarted")) return "a stalled worker was stopped";
-  if (announces("other_owner")) return "a queue is not checked";
+  if (changes.misses_a_queue || announces("other_owner")) return "a queue is not checked";
   return "nothing needs attention";
 }
 

@@ -13,7 +13,8 @@ namespace ql3::cli::notify {
 struct Changes {
   std::vector<Cause> started;
   std::vector<Cause> ended;
-  std::size_t open = 0;  // the causes that remain
+  std::size_t open = 0;         // the causes that remain
+  bool misses_a_queue = false;  // one belongs to another role
 };
 
 // Its field "text" is safe for Slack and for the chat services that accept Slack's format. The
