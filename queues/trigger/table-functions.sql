@@ -143,7 +143,12 @@ CREATE OR REPLACE FUNCTION ql3_home.advice(doubt text, changed text[]) RETURNS t
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF doubt = 'written' THEN
-    IF NOT ql3_home.resembles_take(changed) THEN
+    IF changed <> '{}' AND changed <@ ql3_home.ignored_columns()::text[] THEN
+      RETURN format(
+        'A process outside ql3 run updated this running job, and may have taken it over [unwrapped_writer]. '
+        'It changed %s before ql3 began to ignore that. Let it finish, or requeue it if its worker has stopped.',
+        array_to_string(changed, ', '));
+    ELSIF NOT ql3_home.resembles_take(changed) THEN
       RETURN format(
         'A process outside ql3 run updated this running job, and may have taken it over [unwrapped_writer]. '
         'It changed %s. If such a change is harmless, run: %s --ignore-columns %L',
