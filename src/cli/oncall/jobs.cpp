@@ -209,8 +209,8 @@ std::string rejection_text(std::string_view result) {
   if (result == "alive") return "its worker was alive at the last check";
   if (result == "unchecked") return "its worker was never checked";
   if (result == "discarded") {
-    return "the queue ended the job instead: it had no attempt left, was cancelled, or fell under "
-           "--max-deaths, --on-death fail or a uniqueness rule";
+    return "the queue ended the job instead; a preset does that if the job had no attempt left, "
+           "was cancelled, or fell under --max-deaths, --on-death fail or a uniqueness rule";
   }
   if (result == "unchanged") return "it was in that state already";
   return {};

@@ -77,8 +77,8 @@ std::vector<std::string> preset_kinds(const std::string& prefix, Connection& con
     }
   }
   if (kinds.empty()) {
-    throw StoreError(StoreCode::invalid,
-                     "no preset is attached: run \"ql3 attach --preset NAME\", or specify --probe");
+    throw StoreError("22023", {"no preset is attached", "",
+                               "Run \"ql3 attach --preset NAME\", or specify --probe."});
   }
   return kinds;
 }

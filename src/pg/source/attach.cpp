@@ -112,7 +112,8 @@ void check_order(Oid relation, const named_object& named) {
         sqlstate::not_in_prerequisite_state,
         (message_text<256>() << "lost_at of " << named.schema << "." << named.name << " is not a plain column").view(),
         "Expose a column or expression that is the first key of an index. Alternatively, attach with allow_slow => "
-        "true; every claim then reads the whole relation.");
+        "true; every claim then reads the whole relation. The value must not follow the clock, as now() does, or every "
+        "verdict is discarded.");
   named_object const table = name_of_relation(origin.table);
   if (table.name == nullptr) throw error(sqlstate::undefined_object, "the relation's underlying table does not exist");
   const char* const command = call([&] {
