@@ -6,7 +6,7 @@
 #include "cli/oncall/job_store.hpp"
 #include "cli/oncall/overview.hpp"
 #include "cli/oncall/queue_facts.hpp"
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 namespace ql3::cli::stores {
 

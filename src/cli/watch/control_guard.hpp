@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -18,7 +18,7 @@
 #include "cli/watch/bridge/pulses.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
 #include "cli/watch/bridge/side_reads.hpp"
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/survey/pg_store.hpp"
 #include "client/survey/presence.hpp"

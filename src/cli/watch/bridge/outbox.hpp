@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 #include "client/claims.hpp"
 
 namespace ql3::cli::watch {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cli/control/registration.hpp"
-#include "cli/watch/bridge/recurring.hpp"
+#include "cli/source/recurring.hpp"
 #include "client/survey/presence.hpp"
 #include "client/survey/store.hpp"
 

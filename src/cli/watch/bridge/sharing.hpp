@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/watch/bridge/findings.hpp"
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 namespace ql3::cli::watch {
 

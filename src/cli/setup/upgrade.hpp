@@ -1,7 +1,7 @@
 // Brings the shared objects of watchers to this version's revision, and repairs them.
 #pragma once
 
-#include "cli/watch/setup.hpp"
+#include "cli/setup/setup.hpp"
 
 namespace ql3::cli::watch {
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cli/control/registration.hpp"
-#include "cli/watch/bridge/batch_size.hpp"
-#include "cli/watch/bridge/remote.hpp"
+#include "cli/source/batch_size.hpp"
+#include "cli/source/remote.hpp"
 #include "client/survey/store.hpp"
 
 namespace ql3::cli::watch {

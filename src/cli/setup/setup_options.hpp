@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "cli/watch/setup.hpp"
+#include "cli/setup/setup.hpp"
 
 namespace ql3::cli::watch {
 

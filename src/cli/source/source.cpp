@@ -1,4 +1,4 @@
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 #include <stdexcept>
 

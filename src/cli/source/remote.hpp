@@ -1,5 +1,5 @@
-// A connection to the queue's database. This folder has the parts of "ql3 watch", which supervises
-// a queue whose database has no extension. See docs/6-reference/watch.md.
+// A connection to the queue's database. This folder reads the jobs of a database that has no
+// extension, for the operator's commands and for "ql3 watch".
 #pragma once
 
 #include <functional>
@@ -8,8 +8,8 @@
 #include <span>
 #include <string>
 
-#include "cli/watch/bridge/scope.hpp"
-#include "cli/watch/bridge/recurring.hpp"
+#include "cli/source/scope.hpp"
+#include "cli/source/recurring.hpp"
 #include "client/base/retry.hpp"
 #include "client/connection.hpp"
 #include "client/store_error.hpp"

@@ -1,4 +1,4 @@
-#include "cli/watch/no_queue.hpp"
+#include "cli/setup/no_queue.hpp"
 
 #include <set>
 

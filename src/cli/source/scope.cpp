@@ -1,10 +1,10 @@
-#include "cli/watch/bridge/scope.hpp"
+#include "cli/source/scope.hpp"
 
 #include <fmt/format.h>
 
 #include "cli/control/script.hpp"
 #include "cli/remedy.hpp"
-#include "cli/watch/bridge/remote.hpp"
+#include "cli/source/remote.hpp"
 
 namespace ql3::cli::watch {
 

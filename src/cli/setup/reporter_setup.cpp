@@ -1,4 +1,4 @@
-#include "cli/watch/reporter_setup.hpp"
+#include "cli/setup/reporter_setup.hpp"
 
 #include <algorithm>
 #include <set>
@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "cli/log.hpp"
-#include "cli/watch/bridge/remote.hpp"
-#include "cli/watch/known_sources.hpp"
-#include "cli/watch/upgrade.hpp"
+#include "cli/source/remote.hpp"
+#include "cli/setup/known_sources.hpp"
+#include "cli/setup/upgrade.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {

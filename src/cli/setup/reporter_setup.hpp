@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "cli/watch/setup.hpp"
+#include "cli/setup/setup.hpp"
 
 namespace ql3::cli::watch {
 

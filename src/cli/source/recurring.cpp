@@ -1,4 +1,4 @@
-#include "cli/watch/bridge/recurring.hpp"
+#include "cli/source/recurring.hpp"
 
 #include <algorithm>
 #include <chrono>

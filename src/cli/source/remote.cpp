@@ -1,4 +1,4 @@
-#include "cli/watch/bridge/remote.hpp"
+#include "cli/source/remote.hpp"
 
 #include <utility>
 

@@ -7,7 +7,7 @@
 
 #include "cli/command.hpp"
 #include "cli/presets/commands.hpp"
-#include "cli/watch/bridge/source.hpp"
+#include "cli/source/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -1,7 +1,7 @@
 // The error of a setup that has found no queue, or one that it cannot use.
 #pragma once
 
-#include "cli/watch/setup.hpp"
+#include "cli/setup/setup.hpp"
 
 namespace ql3::cli::watch {
 

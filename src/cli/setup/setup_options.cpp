@@ -1,4 +1,4 @@
-#include "cli/watch/setup_options.hpp"
+#include "cli/setup/setup_options.hpp"
 
 #include <cctype>
 #include <optional>
