@@ -60,6 +60,12 @@ CREATE OR REPLACE FUNCTION ql3_home.wanted_ids() RETURNS text[] LANGUAGE sql STA
 SELECT nullif(current_setting('ql3_source.wanted_ids', true), '')::text[]
 $$;
 
+-- For upkeep.sql. No backlog of records arises in this form.
+CREATE OR REPLACE FUNCTION ql3_home.has_backlog() RETURNS boolean LANGUAGE sql AS $$ SELECT false $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.prune_supervised(repeats boolean) RETURNS boolean
+LANGUAGE sql AS $$ SELECT false FROM ql3_home.prune() $$;
+
 -- Only --table replaces the remaining functions.
 
 -- False if the job's start has no time zone.

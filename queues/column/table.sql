@@ -50,7 +50,8 @@ CREATE OR REPLACE FUNCTION ql3_home.prune() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '100ms' SET enable_nestloop = off SET jit = off AS $$
 BEGIN
-  DELETE FROM ql3_home.records WHERE requeued_at < now() - interval '30 days';
+  DELETE FROM ql3_home.records
+   WHERE ctid = ANY (ARRAY(SELECT ctid FROM ql3_home.records WHERE requeued_at < now() - interval '30 days' LIMIT 2000));
   IF EXISTS (SELECT FROM ql3_home.records)
      AND pg_try_advisory_xact_lock('pg_class'::regclass::oid::integer,
                                    'ql3_home.records'::regclass::oid::integer) THEN

@@ -366,25 +366,15 @@ END $$;
 -- owner. They check privileges, pauses and parked jobs, and write the audit event.
 CREATE OR REPLACE FUNCTION ql3_home.requeue_stop(call jsonb) RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  overdue jsonb;
 BEGIN
   IF call ? 'time_stalls' THEN
     RETURN ql3_home.time_stalls();
+  ELSIF call ? 'prune_more' THEN
+    RETURN '{"result": "prune_more"}';
   END IF;
   CASE call ->> 'action'
     WHEN 'overdue' THEN
-      -- Supervisors of every release ask this every few seconds, and so end recovery by the wrappers.
-      DELETE FROM ql3_home.recovery;
-      overdue := ql3_home.stop_overdue();  -- first, because a worker can wait for the pruning
-      PERFORM ql3_home.prune();
-      IF random() < 0.01 THEN
-        PERFORM ql3_home.prune_takes();
-      END IF;
-      -- The caller passes on the first entry that is not parked. One before 1.4.0 audits no restart.
-      RETURN overdue
-             || CASE WHEN ql3_home.stall_limit() IS NOT NULL AND call ? 'audits_restarts'
-                     THEN '[{"id": "", "time_stalls": true}]'::jsonb ELSE '[]' END;
+      RETURN ql3_home.upkeep(call);
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', ql3_home.stop_progress((call ->> 'request')::uuid));
     WHEN 'check', 'request', 'automatic' THEN

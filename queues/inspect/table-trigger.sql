@@ -2,7 +2,7 @@
 
 -- The time zone of a timestamp column, as in the transition.
 CREATE VIEW ql3_inline.zone AS
-SELECT coalesce((SELECT time_zone FROM ql3_home.records WHERE time_zone IS NOT NULL LIMIT 1),
+SELECT coalesce((SELECT time_zone FROM ql3_home.records WHERE time_zone IS NOT NULL ORDER BY taken_at DESC LIMIT 1),
                 (SELECT time_zone FROM ql3_optional.queue_takes AS t ORDER BY taken_at DESC LIMIT 1),
                 ql3_home.login_time_zone(), current_setting('TimeZone')) AS name
   FROM (SELECT NULL::text AS time_zone, NULL::timestamptz AS taken_at) AS none;

@@ -15,10 +15,16 @@ BEGIN
                         OR backend IN (SELECT pid FROM pg_stat_get_activity(NULL)))) IS NOT TRUE);
 END $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.records_are_idle() RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  RETURN NOT EXISTS (SELECT FROM ql3_home.records);
+END $$;
+
 -- True only if no wrapper has a job, and a supervisor has nothing to prune or to time. While that
 -- holds and the pulse is not NULL, an empty source stays empty.
 CREATE OR REPLACE FUNCTION ql3_home.is_vacant() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  RETURN ql3_home.stall_limit() IS NULL AND NOT EXISTS (SELECT FROM ql3_home.records);
+  RETURN ql3_home.stall_limit() IS NULL AND ql3_home.records_are_idle();
 END $$;

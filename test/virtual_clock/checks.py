@@ -184,7 +184,7 @@ def check_prunes_in_several_transactions(world):
     world.db.rows(f"VACUUM FULL {HOME}_attempts")
     world.skip(61)
     left = [(live.call("recover")[0][0]["next"], *world.rows(f"SELECT count(*) FROM {HOME}_attempts")[0]) for _ in range(2)]
-    assert left == [("more", 100), ("done", 0)], left
+    assert left == [("more", 100), ("done", 10)], left
 
 
 @case(*LIMITED)

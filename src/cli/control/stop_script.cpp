@@ -25,7 +25,9 @@ std::string stop_script(const SourceName& source, const std::string& call,
 }
 
 std::string stop_overdue_script(const SourceName& source) {
-  return stop_script(source, R"({"action": "overdue", "audits_restarts": true})",
+  // See queues/common/upkeep.sql for the setting.
+  return "SET LOCAL ql3_preset.repeats_pruning = 'on';" +
+         stop_script(source, R"({"action": "overdue", "audits_restarts": true})",
                      "the job has overrun --max-runtime");
 }
 

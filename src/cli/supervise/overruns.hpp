@@ -1,15 +1,20 @@
-// Applies --max-runtime and --restart-stalled. The limits and their rules are in the database
-// (queues/common/stops.sql and stalls.sql).
+// Applies --max-runtime and --restart-stalled, and prunes a preset's records. The limits and
+// their rules are in the database (queues/common/upkeep.sql, stops.sql and stalls.sql).
 #pragma once
 
 #include <functional>
 #include <map>
+#include <stop_token>
 #include <string>
 #include <utility>
 
 #include "client/clock.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli {
+
+// Whether a backlog of records may have caused this error of a pass. Only the check removes one.
+bool may_need_pruning(const StoreError& error);
 
 class OverrunCheck {
  public:
@@ -20,8 +25,8 @@ class OverrunCheck {
       : stop_overdue_(std::move(stop_overdue)), interval_(interval) {}
 
   // A failure is logged, and never holds up recovery. A check briefly yields to a backlog of
-  // requeues.
-  void run_if_due(const std::string& kind, bool has_backlog);
+  // requeues. Returns false if the server is unreachable, so that no other kind waits for it.
+  bool run_if_due(const std::string& kind, bool has_backlog, const std::stop_token& stop);
 
  private:
   struct KindState {

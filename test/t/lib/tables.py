@@ -71,6 +71,9 @@ class TableSite(StagedQueue):
         dead = self.ask(f"SELECT id, run_id, lost_at FROM {self.prefix}_source WHERE incarnation_state IN ('exited', 'expired') ORDER BY id")
         return [row[0] for row in dead if self.transition(*row)]
 
+    def spare_no_record(self):
+        self.ask(f"CREATE OR REPLACE FUNCTION {self.prefix}_spared_records() RETURNS integer LANGUAGE sql AS 'SELECT 0'")
+
     def skip_delay(self):
         self.ask(f"UPDATE {self.prefix}_attempts SET taken_at = taken_at - interval '1 hour'")
 
