@@ -13,6 +13,7 @@ struct CheckErrors {
   std::string id = {};    // of one of them
   std::string of_job = {};
   std::string of_limit = {};  // why --max-runtime is not enforced
+  bool search_timed_out = false;
 };
 
 // Throws StoreError.
