@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <unistd.h>
 
+#include "cli/database_in_use.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/fate_notice.hpp"
 #include "cli/log.hpp"
@@ -100,13 +101,18 @@ void add_consent_options(CLI::App& app, Consent& into) {
 }
 
 bool agreed(const Consent& consent, std::string_view what) {
-  if (consent.yes) return true;
+  if (consent.yes) {
+    log_place_if_unnamed();
+    return true;
+  }
   if (only_said(consent.dry_run, what)) return false;
   if (isatty(STDIN_FILENO) == 0) {
     throw std::invalid_argument(
         fmt::format("cannot ask for confirmation without a terminal; pass --yes to {}", what));
   }
-  std::cerr << "will " << printable(what) << "\ncontinue? [y/N] ";
+  std::cerr << "will " << printable(what) << "\nin " << printable(place_in_use())
+            << "; continue? [y/N] ";
+  set_place_unnamed(false);
   const int said = std::getchar();
   for (int rest = said; rest != '\n' && rest != EOF;) rest = std::getchar();
   return said == 'y' || said == 'Y';

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "cli/log.hpp"
+#include "cli/remedy.hpp"
 #include "client/database/failure_words.hpp"
 
 namespace ql3::cli {
@@ -90,7 +91,7 @@ std::string plain_cause(const StoreError& error) {
     return needs_extension() ? "this database does not have the extension ql3"
                              : "ql3 is not set up in this database";
   }
-  if (!error.server().message.empty()) return error.server().message;
+  if (!error.server().message.empty()) return with_database_in_use(error.server().message);
   std::string cause = error.what();
   const std::string code = fmt::format("{}: ", to_text(error.code()));
   if (const std::size_t at = cause.find(code); at != std::string::npos)
@@ -113,7 +114,7 @@ void log_failure(const StoreError& error, bool quotes_server) {
   }
   log::error("{}", error.what());
   if (quotes_server) {
-    log::explain("server", error.server().message);
+    log::explain("server", with_database_in_use(error.server().message));
     log::explain("detail", error.server().detail);
   }
   log::explain("hint", hint_for(error));

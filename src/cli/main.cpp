@@ -18,6 +18,7 @@
 
 #include "cli/command.hpp"
 #include "cli/control/kind_names.hpp"
+#include "cli/database_in_use.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"
 #include "cli/log.hpp"
@@ -120,6 +121,7 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   CLI::App& command = *program.get_subcommands().front();
   const std::string& name = command.get_name();
   apply_database_url_fallback(command, database.url);
+  note_database_in_use(command, database.url);
   set_invocation({name, is_in_group(command, Group::dispatches),
                   database_setting(command, words, database.url)});
   run = watch::route_command(command, database, run);
@@ -140,7 +142,9 @@ int parse_and_run(int argc, char** argv) {
   Run run;
   if (const auto code = read_command_line(argc, argv, level, run)) return *code;
   try {
-    return run();
+    const int code = run();
+    log_place_if_unnamed();
+    return code;
   } catch (const StoreError& error) {
     log_failure(error);
     return exit_code_of(error);

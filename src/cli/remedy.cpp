@@ -1,11 +1,34 @@
 #include "cli/remedy.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
+
+#include "cli/database_in_use.hpp"
 
 namespace ql3::cli {
 
 std::string setup_command(std::string_view kind, std::string_view options) {
-  return fmt::format("ql3 setup --kind {}{}{}", kind, options.empty() ? "" : " ", options);
+  return printed_command("setup",
+                         fmt::format("--kind {}{}{}", kind, options.empty() ? "" : " ", options));
+}
+
+std::string stored_setup_command(std::string_view kind) {
+  return fmt::format("ql3 setup --kind {}", kind);
+}
+
+std::string with_database_in_use(std::string text) {
+  const std::string start = stored_setup_command("");
+  const std::size_t at = text.find(start);
+  if (at == std::string::npos || text.find(" --dsn ", at) != std::string::npos) return text;
+  const std::size_t end =
+      text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_", at + start.size());
+  return text.insert(std::min(end, text.size()), printed_dsn_option("setup"));
+}
+
+std::string printed_command(std::string_view subcommand, std::string_view arguments) {
+  return fmt::format("ql3 {}{}{}{}", subcommand, arguments.empty() ? "" : " ", arguments,
+                     printed_dsn_option(subcommand));
 }
 
 std::string restart_advice(Party party, std::string_view kind) {

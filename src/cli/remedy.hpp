@@ -11,9 +11,18 @@ namespace ql3::cli {
 enum class Party : std::uint8_t { none, wrappers, watcher, extension };
 
 // Sets up, changes or repairs one queue. "ql3 attach" and "ql3 watch" can take a queue from the
-// wrappers, whereas this command leaves it with its party. So a preset can store it, although the
-// party may change later. `options` are quoted for a shell.
+// wrappers, whereas this command leaves it with its party. `options` are quoted for a shell.
 std::string setup_command(std::string_view kind, std::string_view options = {});
+
+// That command without a database. A preset can store it, although its party may change later, and
+// its database may be copied.
+std::string stored_setup_command(std::string_view kind);
+
+// Adds the database in use to the stored command in a preset's error or advice.
+std::string with_database_in_use(std::string text);
+
+// Any other command, for the database in use. `arguments` are quoted for a shell.
+std::string printed_command(std::string_view subcommand, std::string_view arguments = {});
 
 // How to make this party recover the queue again, when it does not run or has lost its
 // registration.

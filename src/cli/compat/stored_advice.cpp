@@ -11,7 +11,7 @@ std::string with_setup_command(std::string text) {
   const std::size_t start = text.find("ql3 attach --");
   const std::size_t option = text.find(kind_option, start);
   if (option == std::string::npos) return text;
-  return text.substr(0, start) + setup_command(text.substr(option + kind_option.size()));
+  return text.substr(0, start) + stored_setup_command(text.substr(option + kind_option.size()));
 }
 
 }  // namespace ql3::cli::compat

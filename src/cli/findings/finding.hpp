@@ -55,6 +55,8 @@ struct Finding {
   }
   const std::string& status_name() const { return state.empty() ? check : state; }
   Finding of(std::string its_kind, std::string its_subject = {}) const;
+  // For the commands that its text quotes from a preset.
+  void add_database_in_use();
   // The title, or else the kind and the subject.
   std::string heading() const;
   // The fix with its command. `dsn` is the value of --dsn.

@@ -136,10 +136,9 @@ class OpenSchemas {
                         fmt::join(granted_, ", "));
     }
     if (!creations_.empty()) {
-      fix += fmt::format(
-          "{}have the database's owner run: {} then run ql3 setup --objects own-schema, and "
-          "restart any watcher",
-          fix.empty() ? "" : "; ", fmt::join(creations_, " "));
+      fix += fmt::format("{}have the database's owner run: {} then run {}, and restart any watcher",
+                         fix.empty() ? "" : "; ", fmt::join(creations_, " "),
+                         printed_command("setup", "--objects own-schema"));
     }
     return {advisory(failure("shared_schema", text_, fix))};
   }

@@ -135,7 +135,8 @@ std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
                              : "restore it, and run " + setup_command(kind);
     return damage_finding(
         kind, {fmt::format("table {}.{} does not exist", queue.schema, queue.preset.table)},
-        fmt::format("{}; or, if the queue is gone, run ql3 detach {}", renamed, kind));
+        fmt::format("{}; or, if the queue is gone, run {}", renamed,
+                    printed_command("detach", kind)));
   }
   if (!queue.settings.table) return std::nullopt;
   return find_stale_options(reader, queue, *queue.settings.table);

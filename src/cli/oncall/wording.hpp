@@ -26,7 +26,7 @@ struct Suggestion {
   std::vector<std::string> options = {};
 };
 
-// Quoted for a POSIX shell. It repeats `dsn` unless that may contain a secret.
+// Quoted for a POSIX shell. It reaches the database of `dsn`, and has none of its secrets.
 std::string command_line(const Suggestion& suggestion, const std::string& dsn);
 
 }  // namespace ql3::cli::oncall

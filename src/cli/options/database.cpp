@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <libpq-fe.h>
 
+#include "cli/database_in_use.hpp"
 #include "cli/log.hpp"
 #include "client/database/failure_words.hpp"
 #include "client/input/connection_string.hpp"
@@ -134,6 +135,26 @@ void apply_database_url_fallback(CLI::App& command, DatabaseUrl use) {
   log::write(rank, "using DATABASE_URL, because QL3_DSN is not set and libpq's default " + failure);
   dsn->add_result(url);
   dsn->run_callback();
+}
+
+void note_database_in_use(const CLI::App& command, DatabaseUrl use) {
+  const auto values_of = [&](const char* name) {
+    const CLI::Option* const option = command.get_option_no_throw(name);
+    return option == nullptr ? CLI::results_t() : option->results();
+  };
+  CLI::results_t given = values_of("URL");
+  if (given.empty()) given = values_of("--dsn");
+  if (given.empty())
+    given = {use == DatabaseUrl::preferred ? database_variable("DATABASE_URL") : ""};
+  // A supervisor may have several databases.
+  if (given.size() == 1) set_database_in_use(given.front());
+
+  // Each command that changes something has --dry-run. The two services log their own connections.
+  // A program that reads JSON may have merged the log into it.
+  const std::string& name = command.get_name();
+  set_place_unnamed(command.get_option_no_throw("--dry-run") != nullptr &&
+                    values_of("--dry-run").empty() && values_of("--json").empty() &&
+                    name != "supervise" && name != "watch");
 }
 
 }  // namespace ql3::cli

@@ -16,4 +16,7 @@ CLI::Option* add_dsn_option(CLI::App& app, std::string& into);
 // has no ql3. main() calls it with the parsed subcommand.
 void apply_database_url_fallback(CLI::App& command, DatabaseUrl use);
 
+// Calls set_database_in_use(), after that fallback and before any routing to a private server.
+void note_database_in_use(const CLI::App& command, DatabaseUrl use);
+
 }  // namespace ql3::cli

@@ -8,6 +8,7 @@
 
 #include "cli/database_name.hpp"
 #include "cli/output.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli::presets {
 
@@ -74,10 +75,11 @@ std::string InstallSummary::text(const std::string& database) const {
   if (shown < entries_.size()) text += fmt::format("and {} more\n", entries_.size() - shown);
   if (!has_room)
     text += "Each gets triggers, views, functions, small tables and at most one index.\n";
-  return text + fmt::format(
-                    "\nTo see the SQL:  repeat this command with --dry-run\n"
-                    "To remove it:    ql3 detach {}\n\n",
-                    entries_.size() == 1 ? entries_.front().kind : "QUEUE");
+  return text +
+         fmt::format(
+             "\nTo see the SQL:  repeat this command with --dry-run\n"
+             "To remove it:    {}\n\n",
+             printed_command("detach", entries_.size() == 1 ? entries_.front().kind : "QUEUE"));
 }
 
 void InstallSummary::print(Connection& connection) const {

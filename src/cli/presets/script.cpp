@@ -190,7 +190,7 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"installed_revision", std::to_string(queue.installed_revision)},
       {"home_changes", queue.installed_home != queue.home() ? "true" : "false"},
       {"settings", sql_literal(installation_comment(queue))},
-      {"repair", setup_command(settings.kind)},
+      {"repair", stored_setup_command(settings.kind)},
       {"column_remedy", column_remedy(preset)},
       {"releases", preset.releases},
       {"columns", fmt::format("{}", fmt::join(preset.columns, ", "))},

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/database_in_use.hpp"
 #include "cli/top/model.hpp"
 #include "cli/top/text_columns.hpp"
 #include "core/elapsed.hpp"
@@ -134,6 +135,7 @@ std::vector<TopLine> TopModel::head(int width) const {
   }
   for (const std::string& each : snapshot_.halted)
     say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);
+  if (mode_ == Mode::confirm) say("This changes " + place_in_use(), TopLine::Look::alarm);
   if (!lost_.empty()) {
     say(fmt::format("DATABASE LOST, showing data from {}: {}", snapshot_.at, lost_),
         TopLine::Look::alarm);

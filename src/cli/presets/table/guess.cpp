@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/database_in_use.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/waiting_rows.hpp"
@@ -292,11 +293,11 @@ std::string command_with(std::string_view command, const std::string& table, Gue
   if (is_template) sentences.emplace_back("Edit this template");
   const std::string evidence =
       sentences.empty() ? "" : fmt::format("{}: ", fmt::join(sentences, ". "));
-  return fmt::format("{}ql3 {} --table {} --running {} {} {}{}", evidence, command,
+  return fmt::format("{}ql3 {} --table {} --running {} {} {}{}{}", evidence, command,
                      shell_word(table), shell_word(guess.running),
                      guess.fails ? "--fail" : "--requeue",
                      shell_word(fmt::format("{}", fmt::join(guess.assignments, ", "))),
-                     guess.inserter_runs ? " --inserter-runs" : "");
+                     guess.inserter_runs ? " --inserter-runs" : "", printed_dsn_option(command));
 }
 
 }  // namespace
