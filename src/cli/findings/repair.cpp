@@ -8,6 +8,7 @@
 
 #include "cli/control/ownership.hpp"
 #include "cli/findings/setup.hpp"
+#include "cli/findings/table_options.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "cli/remedy.hpp"
@@ -139,7 +140,10 @@ std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
                     printed_command("detach", kind)));
   }
   if (!queue.settings.table) return std::nullopt;
-  return find_stale_options(reader, queue, *queue.settings.table);
+  std::optional<Finding> stale = find_stale_options(reader, queue, *queue.settings.table);
+  if (stale && stale->severity == Severity::fail) return stale;
+  const std::optional<Finding> condition = find_broken_condition(reader, queue);
+  return condition ? condition : stale;
 }
 
 }  // namespace ql3::cli::findings

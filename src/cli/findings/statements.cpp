@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/findings/table_options.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/statements.hpp"
 #include "cli/remedy.hpp"
@@ -63,7 +64,7 @@ std::optional<Finding> examine_statement(inspect::QueueReader& reader, const pre
 }  // namespace
 
 std::vector<Finding> examine_statements(inspect::QueueReader& reader, const presets::Queue& queue) {
-  std::vector<Finding> found;
+  std::vector<Finding> found = examine_table_options(reader, queue);
   if (queue.installed_revision != queue.preset.revision) return found;
   for (const std::string& option : presets::statement_options(queue.settings)) {
     if (const auto finding = examine_statement(reader, queue, option))
@@ -76,14 +77,13 @@ bool check_statements(inspect::QueueReader& reader, const presets::Queue& queue)
   bool is_sound = true;
   try {
     for (const Finding& each : examine_statements(reader, queue)) {
-      const bool fails = each.severity == Severity::fail;
+      const bool fails = each.severity == Severity::fail && each.check != excluded_value_check;
       log::write(fails ? log::Rank::error : log::Rank::warn,
                  fmt::format("{}: {}; {}", each.kind, each.text, each.fix));
       if (fails) is_sound = false;
     }
   } catch (const StoreError& error) {
-    log::warn("{}: --then and --then-failed were not checked: {}", queue.settings.kind,
-              error.what());
+    log::warn("{}: its options were not checked: {}", queue.settings.kind, error.what());
   }
   return is_sound;
 }

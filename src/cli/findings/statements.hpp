@@ -1,4 +1,4 @@
-// Finds a statement of --then or --then-failed that would block the next recovery.
+// Finds a stored option that would block the next recovery.
 #pragma once
 
 #include <string>
@@ -9,7 +9,8 @@
 
 namespace ql3::cli::findings {
 
-// Plans both statements with a wrapper's search path, and runs neither. Throws StoreError.
+// Plans --then, --then-failed and a table's options with a wrapper's search path, and runs none.
+// Throws StoreError.
 std::vector<Finding> examine_statements(inspect::QueueReader& reader, const presets::Queue& queue);
 
 // For the end of a setup: logs those findings, and returns whether none is a failure.

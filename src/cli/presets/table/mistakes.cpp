@@ -55,6 +55,59 @@ bool ends_value(std::span<const SqlToken> rest) {
          rest[0].is("or");
 }
 
+using TokenSpan = std::span<const SqlToken>;
+
+std::vector<TokenSpan> split_at_commas(TokenSpan tokens) {
+  std::vector<TokenSpan> parts;
+  std::size_t start = 0;
+  int depth = 0;
+  for (std::size_t at = 0; at < tokens.size(); ++at) {
+    if (tokens[at].is("(") || tokens[at].is("[")) ++depth;
+    if (tokens[at].is(")") || tokens[at].is("]")) --depth;
+    if (depth != 0 || !tokens[at].is(",")) continue;
+    parts.push_back(tokens.subspan(start, at - start));
+    start = at + 1;
+  }
+  parts.push_back(tokens.subspan(start));
+  return parts;
+}
+
+// The items of "(a, b)" or "ROW(a, b)".
+std::vector<TokenSpan> items_of_row(TokenSpan row) {
+  if (!row.empty() && row[0].is("row")) row = row.subspan(1);
+  if (row.size() < 3 || !row[0].is("(") || !row.back().is(")") || row[1].is("select")) return {};
+  return split_at_commas(row.subspan(1, row.size() - 2));
+}
+
+// The SQL of a constant without its cast, or an empty string for any other expression.
+std::string constant_of(TokenSpan value) {
+  if (value.size() == 2 && value[0].is("-") && value[1].type == TokenType::number)
+    return "-" + value[1].sql;
+  const bool has_cast =
+      (value.size() == 3 || (value.size() == 5 && value[3].is("."))) && value[1].is("::");
+  if (value.size() != 1 && !has_cast) return {};
+  const SqlToken& first = value[0];
+  return is_constant(first) || first.is("true") || first.is("false") || first.is("default")
+             ? first.sql
+             : "";
+}
+
+// The branches of a single CASE, or else the expression itself.
+std::vector<TokenSpan> results_of(TokenSpan value) {
+  const auto is_case = [](const SqlToken& each) { return each.is("case"); };
+  if (std::ranges::count_if(value, is_case) != 1 || !is_case(value[0]) || !value.back().is("end"))
+    return {value};
+  const auto ends_branch = [](const SqlToken& each) {
+    return each.is("when") || each.is("else") || each.is("end");
+  };
+  std::vector<TokenSpan> results;
+  for (auto at = value.begin(); at != value.end(); ++at) {
+    if (at->is("then") || at->is("else"))
+      results.emplace_back(at + 1, std::find_if(at + 1, value.end(), ends_branch));
+  }
+  return results;
+}
+
 }  // namespace
 
 void reject_stray_words(const TableOptions& options) {
@@ -110,7 +163,7 @@ std::vector<std::string> idle_options(const Settings& settings, const TableOptio
   return notes;
 }
 
-std::vector<ColumnValue> column_values(std::string_view option, const std::string& text) {
+std::vector<ColumnValue> compared_values(std::string_view option, const std::string& text) {
   const std::vector<SqlToken> all = split_sql(option, text);
   std::vector<ColumnValue> values;
   for (std::span<const SqlToken> rest = all; rest.size() >= 3; rest = rest.subspan(1)) {
@@ -129,6 +182,31 @@ std::vector<ColumnValue> column_values(std::string_view option, const std::strin
         }
       }
     }
+  }
+  return values;
+}
+
+std::vector<ColumnValue> assigned_values(std::string_view option, const std::string& text) {
+  std::vector<ColumnValue> values;
+  const auto add = [&](TokenSpan column, TokenSpan value) {
+    if (column.size() != 1) return;
+    for (const TokenSpan result : results_of(value)) {
+      if (const std::string sql = constant_of(result); !sql.empty())
+        values.push_back({column[0].value, sql});
+    }
+  };
+  const std::vector<SqlToken> tokens = split_sql(option, text);
+  for (const TokenSpan assignment : split_at_commas(tokens)) {
+    const auto sign =
+        std::ranges::find_if(assignment, [](const SqlToken& each) { return each.is("="); });
+    if (sign == assignment.end()) continue;
+    const TokenSpan left(assignment.begin(), sign);
+    const TokenSpan right(sign + 1, assignment.end());
+    add(left, right);
+    const std::vector<TokenSpan> columns = items_of_row(left);
+    const std::vector<TokenSpan> items = items_of_row(right);
+    for (std::size_t at = 0; at < std::min(columns.size(), items.size()); ++at)
+      add(columns[at], items[at]);
   }
   return values;
 }

@@ -28,6 +28,8 @@ struct ColumnValue {
   std::string sql;
 };
 
-std::vector<ColumnValue> column_values(std::string_view option, const std::string& text);
+std::vector<ColumnValue> compared_values(std::string_view option, const std::string& text);
+// These include DEFAULT, and the results of a CASE.
+std::vector<ColumnValue> assigned_values(std::string_view option, const std::string& text);
 
 }  // namespace ql3::cli::presets

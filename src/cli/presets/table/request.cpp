@@ -225,6 +225,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
     description.options = declared_options(named, table);
   }
   qualify_stored_options(declared_options(queue.preset, table), description.options);
+  if (!is_new && preset == queue.preset.name) queue.stored_options = description.options;
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
   if (request.table.then.value_or(description.options.then) != description.options.then) {
     queue.new_statements.emplace_back("--then");

@@ -8,6 +8,7 @@
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/mistakes.hpp"
+#include "cli/presets/table/option_trials.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "client/store_error.hpp"
 
@@ -17,48 +18,9 @@ namespace {
 
 constexpr auto trial_limit = std::chrono::seconds(60);
 
-// Has the variables of the transition.
-constexpr std::string_view trial_block = R"(DO $$
-#variable_conflict use_column
-DECLARE
-  ql3_deaths integer;
-  ql3_line text;
-  job @table@;
-BEGIN
-  SET LOCAL search_path = @search_path@;
-  {}
-END $$;
-)";
-
 // A migration may have locked one of the application's tables.
 constexpr std::string_view trial_unless_locked =
     "SET LOCAL lock_timeout = '100ms'; BEGIN {} EXCEPTION WHEN lock_not_available THEN NULL; END;";
-
-// Raises an error of class 23 if a constraint on the column {0} alone excludes the value {1}.
-constexpr std::string_view constraint_trial = R"(DO $$
-DECLARE
-  rule record;
-  is_allowed boolean;
-BEGIN
-  FOR rule IN
-    SELECT attname, format_type(atttypid, NULL) AS type, c.*
-      FROM pg_attribute,
-           LATERAL (SELECT 'NOT NULL', CASE WHEN attnotnull THEN format('%I IS NOT NULL', attname)
-                                            ELSE 'true' END
-                    UNION ALL
-                    SELECT conname::text, pg_get_expr(conbin, conrelid) FROM pg_constraint
-                     WHERE conrelid = attrelid AND contype = 'c' AND conkey = ARRAY[attnum])
-             AS c (name, condition)
-     WHERE attrelid = '@table@'::regclass AND attname = {0}
-  LOOP
-    EXECUTE format('SELECT %s FROM (SELECT (%s)::%s OFFSET 0) AS j (%I) WHERE num_nulls(%4$I) < 2',
-                   rule.condition, {1}, rule.type, rule.attname) INTO is_allowed;
-    IF NOT is_allowed THEN
-      RAISE check_violation USING MESSAGE = format('constraint %s excludes it', rule.name);
-    END IF;
-  END LOOP;
-END $$;
-)";
 
 // Whether the statement is at fault, rather than the connection or the caller's privileges.
 bool is_statement_fault(const StoreError& error) {
@@ -79,29 +41,6 @@ std::string unquoted_column(Connection& connection, const Queue& queue,
       parameters, trial_limit);
   if (found.rows() == 0) return {};
   return missing_quotes(std::string(found.text(0, 0)), {std::string(found.text(0, 1))});
-}
-
-// Released versions accepted such options, so they are not rejected.
-void warn_of_excluded_values(Connection& connection, const Queue& queue, RunAs run_as,
-                             std::string_view option, const std::string& text) {
-  for (const ColumnValue& value : column_values(option, text)) {
-    const std::string trial =
-        fmt::format(constraint_trial, sql_literal(value.column), sql_literal(value.sql));
-    try {
-      connection.run(trial_script(queue, run_as, trial), trial_limit);
-    } catch (const StoreError& error) {
-      if (error.sqlstate().starts_with("23")) {
-        log::warn("{}: no row can have {} = {}: {}", option, double_quoted(value.column), value.sql,
-                  error.server().message);
-      } else if (!is_statement_fault(error)) {
-        throw;
-      }
-    }
-  }
-}
-
-std::string planning_of(std::string_view statement) {
-  return fmt::format("FOR ql3_line IN EXPLAIN {} LOOP END LOOP;", statement);
 }
 
 }  // namespace
@@ -130,7 +69,7 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
                            const std::string& statement) {
     if (value.empty()) return;
     try {
-      connection.run(trial_script(queue, run_as, fmt::format(trial_block, statement)), trial_limit);
+      connection.run(trial_script(queue, run_as, trial_block(statement)), trial_limit);
     } catch (const StoreError& error) {
       if (!is_statement_fault(error)) throw;
       const ServerText& server = error.server();
@@ -142,28 +81,35 @@ void try_table_options(const ConnectionOptions& database, const Queue& queue, Ru
   };
   // If this fails, so would every option, and none of them is at fault.
   connection.run(trial_script(queue, run_as, "SELECT;\n"), trial_limit);
-  attempt("--running", options.running, planning_of("SELECT FROM @table@ WHERE @running:@"));
-  attempt("--worker", options.worker, planning_of("SELECT @worker_name@ FROM @table@ AS j"));
-  attempt("--started", options.started,
-          "PERFORM now() AT TIME ZONE coalesce(@start_zone@, 'UTC');");
-  attempt("--requeue", options.requeue, planning_of("UPDATE @table@ SET @requeue@ WHERE true"));
-  attempt("--fail", options.fail, planning_of("UPDATE @table@ SET @fail@ WHERE true"));
-  attempt("--fail-when", options.fail_when, planning_of("SELECT FROM @table@ WHERE (@fail_when@)"));
-  attempt("--type", options.type, planning_of("SELECT FROM @table@ WHERE (@type@)::text = ''"));
-  attempt("--pid", options.pid, planning_of("SELECT (@pid@)::pg_catalog.int4 FROM @table@"));
-  attempt("--waiting", options.waiting, planning_of("SELECT FROM @table@ WHERE (@waiting@)"));
-  attempt("--due", options.due, planning_of("SELECT FROM @table@ WHERE (@due@) <= now()"));
-  attempt("--queue-column", options.queue, planning_of("SELECT @queue:job@ FROM @table@ AS job"));
+  for (const OptionTrial& trial : option_trials(options)) {
+    // One that a migration has broken must not prevent an upgrade, and is reported afterwards. But
+    // the installation itself reads the running jobs.
+    const bool is_stored = queue.stored_options.*trial.value == options.*trial.value;
+    const bool is_needed = trial.value == &TableOptions::running ||
+                           trial.value == &TableOptions::worker ||
+                           trial.value == &TableOptions::started;
+    if (!is_stored || is_needed) attempt(trial.option, options.*trial.value, trial.statement);
+  }
   for (const std::string& option : queue.new_statements) {
     const bool is_then = option == "--then";
     attempt(option, is_then ? options.then : queue.settings.then_failed,
             fmt::format(trial_unless_locked, is_then ? "@then_trial@" : "@then_failed_trial@"));
   }
 
-  warn_of_excluded_values(connection, queue, run_as, "--running", options.running);
-  warn_of_excluded_values(connection, queue, run_as, "--requeue", options.requeue);
-  warn_of_excluded_values(connection, queue, run_as, "--fail", options.fail);
   for (const std::string& note : idle_options(queue.settings, options)) log::warn("{}", note);
+}
+
+void warn_of_excluded_values(const ConnectionOptions& database, const Queue& queue,
+                             const TableOptions& options, RunAs run_as) {
+  Connection connection(database);
+  for (const ValueTrial& trial : value_trials(options)) {
+    try {
+      connection.run(trial_script(queue, run_as, trial.script), trial_limit);
+    } catch (const StoreError& error) {
+      if (error.sqlstate().empty()) throw;
+      if (error.sqlstate().starts_with("23")) log::warn("{}", trial.describe(error));
+    }
+  }
 }
 
 std::string describe_table_options(const ConnectionOptions& database, const Queue& queue,

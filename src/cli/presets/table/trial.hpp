@@ -15,8 +15,12 @@ namespace ql3::cli::presets {
 std::string evaluate_as_owner(const ConnectionOptions& database, const Queue& queue, RunAs run_as,
                               std::string_view expression);
 
-// Plans each option's statement, and runs none. Throws OptionError, and logs lesser mistakes.
+// Plans each new option's statement, and runs none. Throws OptionError, and logs lesser mistakes.
 void try_table_options(const ConnectionOptions& database, const Queue& queue, RunAs run_as);
+
+// Released versions accepted such options, so they are not rejected.
+void warn_of_excluded_values(const ConnectionOptions& database, const Queue& queue,
+                             const TableOptions& options, RunAs run_as);
 
 // The options in effect, and how many rows match --running.
 std::string describe_table_options(const ConnectionOptions& database, const Queue& queue,
