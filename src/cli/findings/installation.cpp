@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/control/lost_options.hpp"
 #include "cli/control/registration.hpp"
 #include "cli/findings/statements.hpp"
 #include "cli/presets/placement.hpp"
@@ -103,6 +104,17 @@ void add_unrecorded_jobs(inspect::QueueReader& reader, const presets::Queue& que
           setup_command(queue.settings.kind)));
 }
 
+Finding lost_grants_finding(const std::string& kind, const presets::LostGrants& lost) {
+  const std::string text = "ql3's objects have lost their privileges, as in a dump with --no-acl";
+  const std::string fix = "run " + setup_command(kind);
+  if (lost.locked_out.empty()) return warning("grants_lost", text, fix).of(kind);
+  return failure("grants_lost",
+                 fmt::format(R"({}, so the workers of role "{}" are unprotected)", text,
+                             lost.locked_out),
+                 fix)
+      .of(kind);
+}
+
 // Gathers one remedy for all schemas, because a part of it would leave the hole open.
 class OpenSchemas {
  public:
@@ -169,6 +181,8 @@ std::vector<Finding> examine_installation(inspect::QueueReader& reader,
                                           const presets::Queue& queue) {
   std::vector<Finding> found = examine_statements(reader, queue);
   for (Finding& each : examine_job_table(reader, queue)) found.push_back(std::move(each));
+  if (const auto lost = presets::find_lost_grants(reader.connection(), queue))
+    found.push_back(lost_grants_finding(queue.settings.kind, *lost));
   return found;
 }
 
@@ -183,7 +197,12 @@ std::vector<Finding> examine_schemas(inspect::QueueReader& reader) {
   for (const watch::SourceName& source : watch::registered_sources(reader.connection())) {
     if (seen.insert(source.schema).second) schemas.check(source.schema, source.owner, {});
   }
-  return schemas.findings();
+  std::vector<Finding> found = schemas.findings();
+  const inspect::QueueSnapshot queues = reader.queues();
+  for (const watch::LostOptions& lost :
+       watch::find_lost_options(reader.connection(), {queues.begin(), queues.end()}))
+    found.push_back(failure("options_lost", watch::LostOptions::text, lost.fix()).of(lost.kind));
+  return found;
 }
 
 }  // namespace ql3::cli::findings

@@ -34,17 +34,19 @@ StatementPlan plan_statement(inspect::QueueReader& reader, const presets::Queue&
 
 std::optional<Finding> examine_statement(inspect::QueueReader& reader, const presets::Queue& queue,
                                          const std::string& option) {
-  const bool has_own_path = presets::has_own_search_path(reader.connection());
   const std::string command =
       setup_command(queue.settings.kind, fmt::format("{} STATEMENT", option));
-  StatementPlan plan = plan_statement(reader, queue, option, !has_own_path);
+  StatementPlan plan = plan_statement(reader, queue, option, false);
   if (plan.error.empty()) return std::nullopt;
-  // The statement works where the whole application has its search path in DATABASE_URL.
-  if (plan.is_checked && has_own_path && presets::wrappers_may_share_search_path()) {
+  // The statement works where the whole application has its search path in DATABASE_URL, in
+  // PGOPTIONS or in the server's configuration.
+  if (plan.is_checked) {
     plan = plan_statement(reader, queue, option, true);
     if (plan.error.empty()) {
       return warning("statement_path",
-                     option + " fails in a wrapper that lacks the search path of this connection",
+                     option +
+                         " fails in a wrapper that lacks the search path of this connection, or "
+                         "whose role is no member of the table's owner",
                      "qualify its names with their schemas: " + command);
     }
   }

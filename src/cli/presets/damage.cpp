@@ -36,4 +36,14 @@ Damage find_drift(Connection& connection, const Queue& queue) {
   return {};
 }
 
+std::optional<LostGrants> find_lost_grants(Connection& connection, const Queue& queue) {
+  constexpr const char* query =
+#include "cli/presets/sql/lost_grants.sql.inc"
+      ;
+  if (queue.installed_revision < first_revision_with_home) return std::nullopt;
+  const Result found = connection.query_script(render(queue, query), std::chrono::seconds(30));
+  if (found.rows() == 0) return std::nullopt;
+  return LostGrants{std::string(found.text(0, 0))};
+}
+
 }  // namespace ql3::cli::presets

@@ -2,6 +2,7 @@
 // catalogs, so it works for any role, and also when the preset's own check is gone.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "cli/presets/queue.hpp"
@@ -22,5 +23,12 @@ inline std::string find_damage(Connection& connection, const Queue& queue) {
 
 // The part of that which the preset's own check does not cover.
 Damage find_drift(Connection& connection, const Queue& queue);
+
+struct LostGrants {
+  std::string locked_out;  // a login whose workers are unprotected, if there is one
+};
+
+// For a copy that was made without privileges. Attaching again sets them.
+std::optional<LostGrants> find_lost_grants(Connection& connection, const Queue& queue);
 
 }  // namespace ql3::cli::presets

@@ -21,6 +21,9 @@ struct LockLimits {
 void require_owner_login(Connection& connection, const Queue& queue);
 bool is_owner_login(Connection& connection, const Queue& queue);
 
+// Whether nothing has changed since install(). That is never so in a restored dump.
+bool is_current(Connection& connection, const Queue& queue);
+
 // Checks the queue's release, builds the index, and creates or upgrades the other objects, unless
 // they are current. Retries while the table is locked. Can be rerun after any interruption.
 void install(const ConnectionOptions& database, const Queue& queue, RunAs run_as,

@@ -1,7 +1,6 @@
 #include "cli/presets/statements.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -72,8 +71,7 @@ ScriptValues statement_placeholders(const Queue& queue, const std::string& table
           {"then_variables", queue.settings.table
                                  ? fmt::format("job {}; ql3_deaths integer;", table)
                                  : fmt::format("job record := {}_job_row(NULL);", functions)},
-          {"new_statements", sql_literal(array_parameter(queue.new_statements))},
-          {"trusts_session_path", fmt::to_string(wrappers_may_share_search_path())}};
+          {"new_statements", sql_literal(array_parameter(queue.new_statements))}};
 }
 
 bool has_own_search_path(Connection& connection) {
@@ -83,12 +81,6 @@ bool has_own_search_path(Connection& connection) {
           " WHERE name = 'search_path'",
           {}, std::chrono::seconds(30))
       .boolean(0, 0);
-}
-
-bool wrappers_may_share_search_path() {
-  const char* const options = std::getenv("PGOPTIONS");
-  return options == nullptr ||
-         std::string_view(options).find("search_path") == std::string_view::npos;
 }
 
 }  // namespace ql3::cli::presets

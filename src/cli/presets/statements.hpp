@@ -21,7 +21,4 @@ ScriptValues statement_placeholders(const Queue& queue, const std::string& table
 // wrapper's may differ. Throws StoreError.
 bool has_own_search_path(Connection& connection);
 
-// The wrappers usually share this command's URL and login, but not the PGOPTIONS of a migration.
-bool wrappers_may_share_search_path();
-
 }  // namespace ql3::cli::presets

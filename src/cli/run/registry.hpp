@@ -19,16 +19,17 @@
 namespace ql3::cli::wrapper {
 
 struct IncarnationTable {
-  std::string name;             // qualified and quoted for SQL
-  bool trusted = false;         // its owner's functions may run with the worker's privileges
-  bool has_stops = false;       // false for a preset of release 1.1.0
-  bool can_presume = false;     // false for one of 1.2.0 too, and for a custom source
-  bool is_crowded = false;      // it has far more rows than wrappers leave between two prunings
-  bool reads_names = false;     // its source finds QL3_WORKER in the job's row, and needs no tag
-  bool has_revision_5 = false;  // it takes test connections and shutdowns, and times stalls
-  bool has_revision_6 = false;  // it stops fenced workers
-  bool has_revision_7 = false;  // wrappers can recover its jobs, and report lost candidates
-  bool has_revision_8 = false;  // it has the quiet renewal
+  std::string name;              // qualified and quoted for SQL
+  bool trusted = false;          // its owner's functions may run with the worker's privileges
+  bool has_stops = false;        // false for a preset of release 1.1.0
+  bool can_presume = false;      // false for one of 1.2.0 too, and for a custom source
+  bool is_crowded = false;       // it has far more rows than wrappers leave between two prunings
+  bool reads_names = false;      // its source finds QL3_WORKER in the job's row, and needs no tag
+  bool has_revision_5 = false;   // it takes test connections and shutdowns, and times stalls
+  bool has_revision_6 = false;   // it stops fenced workers
+  bool has_revision_7 = false;   // wrappers can recover its jobs, and report lost candidates
+  bool has_revision_8 = false;   // it has the quiet renewal
+  bool has_revision_10 = false;  // it reports whether anything recovers its jobs
 };
 
 // Tables that are served in one transaction.
@@ -173,6 +174,8 @@ class Registry {
   std::vector<std::string> offer_recovery(TableGroup tables);
   Check recover(const std::string& table);
   void report_failed_check(const std::string& table, const std::string& cause);
+  // Why nothing recovers the jobs, or an empty string.
+  std::string recovery_obstacle(const std::string& table);
   // The time until the first presumption that a running job awaits.
   std::optional<Milliseconds> awaited_presumption(const std::string& table);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/log.hpp"
+#include "cli/remedy.hpp"
 #include "cli/run/tag_url.hpp"
 
 namespace ql3::cli::wrapper {
@@ -19,6 +20,31 @@ constexpr std::chrono::seconds wait_without_session{60};
 }  // namespace
 
 void TagCheck::run(TableGroup tables, bool is_pooled) {
+  look_for_tag(tables, is_pooled);
+  if (announce_at_ && launch_.now() >= *announce_at_ && !tables.empty())
+    announce_protection(tables);
+}
+
+// The wrapper does not know its worker's queue, so all of them must be recovered.
+void TagCheck::announce_protection(TableGroup tables) {
+  const Clock::Length age = launch_.now() - launch_.self.started;
+  announce_at_ = launch_.now() + std::min<Clock::Length>(age / 2, std::chrono::minutes(1));
+  bool is_protected = true;
+  for (const IncarnationTable& table : tables) {
+    const std::string obstacle =
+        table.has_revision_10 ? registry_.recovery_obstacle(table.name) : "";
+    if (obstacle.empty()) continue;
+    is_protected = false;
+    if (obstacles_.insert(obstacle).second)
+      log::warn("nothing recovers the jobs that rely on {}: {}", table.name,
+                with_database_in_use(obstacle));
+  }
+  if (!is_protected) return;
+  announce_at_.reset();
+  log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+}
+
+void TagCheck::look_for_tag(TableGroup tables, bool is_pooled) {
   const Clock::Time now = launch_.now();
   const Clock::Length age = now - launch_.self.started;
   const bool awaits_session = launch_.presume_after && !is_pooled && !keeps_session_;
@@ -53,13 +79,13 @@ void TagCheck::look_for_name(TableGroup tables) {
   arrived_ = std::ranges::any_of(
       tables, [this](const IncarnationTable& table) { return registry_.has_job(table.name); });
   if (arrived_) {
-    log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+    announce_at_ = launch_.now();
   } else if (age >= wait_without_session && !std::exchange(warned_, true)) {
     log::info("no running job has named the worker yet; it must put QL3_WORKER in its own name");
   }
 }
 
-void TagCheck::report_arrival(const TaggedSessions& sessions, bool is_pooled) const {
+void TagCheck::report_arrival(const TaggedSessions& sessions, bool is_pooled) {
   if (warned_) log::info("the worker's tag has reached the database");
   if (sessions.other_address) {
     log::warn(
@@ -67,7 +93,7 @@ void TagCheck::report_arrival(const TaggedSessions& sessions, bool is_pooled) co
         "are protected only with application_name_add_host = 1 in PgBouncer, or with "
         "--trust-pooler");
   } else if (!is_pooled || sessions.suffixed || !sessions.tagged) {
-    log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+    announce_at_ = launch_.now();
   }
 }
 

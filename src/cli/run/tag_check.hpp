@@ -2,6 +2,8 @@
 // unprotected.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,8 +26,10 @@ class TagCheck {
   bool keeps_session() const { return keeps_session_; }
 
  private:
+  void look_for_tag(TableGroup tables, bool is_pooled);
+  void announce_protection(TableGroup tables);
   void look_for_name(TableGroup tables);
-  void report_arrival(const TaggedSessions& sessions, bool is_pooled) const;
+  void report_arrival(const TaggedSessions& sessions, bool is_pooled);
   void report_absence(const TaggedSessions& sessions);
 
   const Launch& launch_;
@@ -33,6 +37,8 @@ class TagCheck {
   bool arrived_ = false;
   bool keeps_session_ = false;
   bool warned_ = false;
+  std::optional<Clock::Time> announce_at_;
+  std::set<std::string> obstacles_;  // those that were logged
   Clock::Time next_ = {};
   Clock::Length next_look_ = {};  // as an age of the wrapper
 };

@@ -39,7 +39,7 @@ DECLARE
   plan record;
 BEGIN
   FOREACH option IN ARRAY @new_statements@::text[] LOOP
-    plan := ql3_home.plan_then(option, @trusts_session_path@);
+    plan := ql3_home.plan_then(option, true);
     IF plan.ql3_is_checked AND plan.ql3_error IS NOT NULL THEN
       RAISE invalid_parameter_value USING MESSAGE = format('%s: %s', option, plan.ql3_error),
         HINT = format('The statement runs as role %I, with the search path %s.', current_user, plan.ql3_path);

@@ -17,14 +17,15 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        c.reltuples > 10000, {}, '_tag_in' = ANY (suffixes),
        '_incarnation_shutdown' = ANY (suffixes), '_incarnation_fenced' = ANY (suffixes),
        '_incarnation_recover' = ANY (suffixes),
-       '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes)
+       '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes),
+       '_incarnation_obstacle' = ANY (suffixes)
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
        SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
          FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
                       ('_incarnation_shutdown'), ('_incarnation_fenced'), ('_incarnation_recover'),
-                      ('_incarnation_quiet'), ('_incarnation_catalog')) AS wanted (suffix)
+                      ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle')) AS wanted (suffix)
         WHERE (SELECT true FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
