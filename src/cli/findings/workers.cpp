@@ -362,7 +362,7 @@ class WorkerExamination {
                              taker.address.empty() ? "local socket" : taker.address,
                              "took jobs, but its wrapper has not registered in this database",
                              registration_fix(queue, taker)});
-      } else if (known->second.second->ended_age) {
+      } else if (known->second.second->has_left_session) {
         findings_.push_back({Severity::fail, "wrapper_ended", queue.kind,
                              known->second.second->host,
                              "is still connected after its wrapper ended",

@@ -10,13 +10,15 @@
 #include <unistd.h>
 
 #include "client/base/pipe_signal.hpp"
+#include "client/input/typed_text.hpp"
 #include "client/probe/exchange.hpp"
 #include "client/probe/json.hpp"
 #include "client/probe/program.hpp"
 
 namespace ql3::cli::notify {
 
-Receiver::Receiver(const std::string& address, std::string ca_file) {
+Receiver::Receiver(const std::string& typed, std::string ca_file) {
+  const std::string address(input::unquoted_setting(typed));
   constexpr std::string_view program_mark = "exec:";
   if (address.starts_with(program_mark)) {
     path_ = runnable_path("--on-recovery", address.substr(program_mark.size()));

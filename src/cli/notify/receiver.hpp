@@ -13,7 +13,7 @@ namespace ql3::cli::notify {
 class Receiver {
  public:
   // Throws std::invalid_argument. No message has a part of a URL, which may be a secret.
-  Receiver(const std::string& address, std::string ca_file);
+  Receiver(const std::string& typed, std::string ca_file);
 
   // Passes one line on. Returns why that has failed, or an empty string.
   [[nodiscard]] std::string deliver(const std::string& line, Clock::Length timeout,

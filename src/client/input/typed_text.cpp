@@ -57,6 +57,13 @@ std::string_view trimmed(std::string_view text) noexcept {
   return text;
 }
 
+std::string_view unquoted_setting(std::string_view text) noexcept {
+  text = trimmed(text);
+  const bool is_quoted = text.size() >= 2 && text.front() == text.back() &&
+                         (text.front() == '"' || text.front() == '\'');
+  return is_quoted ? trimmed(text.substr(1, text.size() - 2)) : text;
+}
+
 std::string describe_invisible_edge(std::string_view text) {
   const bool at_start = is_invisible_character(leading_character(text));
   const std::string_view character = at_start ? leading_character(text) : trailing_character(text);

@@ -12,6 +12,9 @@ std::string_view without_bom(std::string_view text) noexcept;
 // ends. Never apply it to an id: stored ids keep their identity.
 std::string_view trimmed(std::string_view text) noexcept;
 
+// Also removes one pair of enclosing quotes, which tools such as "docker run --env-file" keep.
+std::string_view unquoted_setting(std::string_view text) noexcept;
+
 // "ends with an invisible character (U+000D)" or "begins with ...". Empty if both ends are visible.
 std::string describe_invisible_edge(std::string_view text);
 

@@ -15,6 +15,11 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                    AND to_jsonb(i) ->> 'presumed_at' IS NULL AS is_live,
                  ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz
                    > greatest(renewed_at + '6 s', now() - interval '1 min') AS is_outlived,
+                 -- After a normal stop, a backend needs a moment to exit, and first finishes its statement.
+                 ended_at < now() - interval '3 s' AND EXISTS (
+                   SELECT FROM pg_stat_activity AS a
+                    WHERE left(a.application_name, 20) = left(i.id, 20)
+                      AND (a.state = 'active' AND a.query_start < i.ended_at) IS NOT TRUE) AS has_left_session,
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
                  date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after
             FROM (@incarnations@) AS i

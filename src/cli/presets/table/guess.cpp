@@ -230,7 +230,6 @@ std::vector<Guess> guess_from_status(const ConnectionOptions& database, const Ta
     requeue.conditions.emplace_back(
         "there are no rows to compare, so check that a worker takes the row that --requeue leaves");
   }
-  if (values.running.empty()) return {requeue};
 
   // Nothing in the table shows whether workers read it.
   Guess failure = guess_transition(database, table, status, values, true);
@@ -241,7 +240,8 @@ std::vector<Guess> guess_from_status(const ConnectionOptions& database, const Ta
   if (!knows_waiting) failure.conditions.emplace_back("no known value means waiting");
   if (!status.initial.empty()) return {requeue, failure};
   failure.conditions.emplace_back("add --inserter-runs if a worker inserts its own row as running");
-  if (requeue.doubts.empty() || requeue.has_waiting_rows || values.failed.empty())
+  if (requeue.doubts.empty() || requeue.has_waiting_rows || values.failed.empty() ||
+      values.running.empty())
     return {requeue, failure};
   return {failure, requeue};
 }
