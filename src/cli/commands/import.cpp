@@ -112,7 +112,9 @@ const Command import_command(
       add_dry_run(app, options->dry_run);
       add_database_options(app, options->database);
       app.footer(
-          "The separator is a tab, a comma or a semicolon, and a header is optional. With tabs, "
+          "The separator is a tab, a comma or a semicolon. With a header that names id, state and "
+          "failure_count, the columns can have any order, and other columns and a title are "
+          "ignored. With tabs, "
           "quotes and spaces belong to the ID, unless the state is quoted too. The whole file is "
           "checked first. Each batch of 128 lines is then committed separately. Repeating an "
           "import is safe.\n"
