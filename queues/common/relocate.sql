@@ -7,16 +7,21 @@ DECLARE
   grants jsonb := '[]';
   tables oid[] := '{}';
   trigger record;
+  -- Revisions 1 and 2 left default privileges in place, and so does the restore of a dump without privileges.
+  has_defaults constant boolean := ql3_given.installed_revision() < 3 OR EXISTS (
+    SELECT FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
+     WHERE (proname, nspname, pg_get_userbyid(proowner)) = ('ql3_home_requeue', ql3_given.home(), current_user)
+       AND has_function_privilege('public', f.oid, 'EXECUTE'));
 BEGIN
   PERFORM set_config('ql3_preset.trigger_state', '', true);
   FOR object IN SELECT * FROM ql3_inline.objects AS own LOOP
-    -- Revisions 1 and 2 left default privileges in place. Those are not kept.
+    -- Default privileges are not kept.
     grants := grants || to_jsonb(ARRAY(
       SELECT jsonb_build_object('name', object.name, 'privilege', a.privilege_type,
                                 'grantee', a.grantee, 'grantable', a.is_grantable)
         FROM aclexplode(object.acl) AS a
        WHERE a.grantee <> object.owner AND (a.grantee <> 0 OR object.type <> 'FUNCTION')
-         AND (ql3_given.installed_revision() >= 3 OR NOT EXISTS (
+         AND (NOT has_defaults OR NOT EXISTS (
                 SELECT FROM pg_default_acl AS d, aclexplode(d.defaclacl) AS given
                  WHERE d.defaclrole = object.owner AND d.defaclnamespace IN (0, object.namespace)
                    AND given.grantee = a.grantee AND given.privilege_type = a.privilege_type))));

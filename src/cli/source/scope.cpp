@@ -30,8 +30,8 @@ Scope::Scope(const SourceName& source) : Scope(shared(source)) { add(source); }
 Scope Scope::shared(const SourceName& source) {
   Scope scope;
   scope.role_ = source.owner;
-  scope.remedy_ =
-      restart_advice(source.by_wrappers() ? Party::wrappers : Party::watcher, source.kind);
+  scope.remedy_ = source.by_wrappers() ? "run " + stored_setup_command(source.kind)
+                                       : restart_advice(Party::watcher, source.kind);
   scope.require(source.schema + ".ql3_watch_sources", source.owner);
   return scope;
 }

@@ -2,10 +2,13 @@
 DO $$
 DECLARE
   schemas constant oid[] := ARRAY(SELECT oid FROM pg_namespace WHERE nspname IN (@home_name@, @schema_name@));
-  -- An earlier run has removed default privileges from these.
+  -- An earlier run has removed default privileges from these, unless a dump without privileges has been restored since.
   settled constant oid[] := ARRAY(
     SELECT unnest(ARRAY[oid, relnamespace]) FROM pg_class
-     WHERE oid = ANY (current_setting('ql3_preset.old_tables')::oid[]) AND @installed_revision@ >= 2);
+     WHERE oid = ANY (current_setting('ql3_preset.old_tables')::oid[]) AND @installed_revision@ >= 2
+       AND NOT EXISTS (SELECT FROM pg_proc AS f
+                        WHERE (proname, pronamespace, proowner) = ('ql3_watch_guard', relnamespace, relowner)
+                          AND has_function_privilege('public', f.oid, 'EXECUTE')));
   by_default constant oid[] := ARRAY(
     SELECT (aclexplode(defaclacl)).grantee FROM pg_default_acl WHERE pg_get_userbyid(defaclrole) = current_user);
   object record;
