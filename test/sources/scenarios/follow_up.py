@@ -164,7 +164,8 @@ def broken_statement_is_found_early(site):
 
     site.sql("ALTER SCHEMA shop RENAME TO store")
     site.sql(f"{role} RESET search_path")
-    site.same(statement_findings(site, PGOPTIONS="-csearch_path=store"), broken, "a lost schema is found, whatever doctor's own path")
+    site.same(statement_findings(site), broken, "a lost schema is found")
+    site.has(site.ql3("setup", "--yes", PGOPTIONS="-csearch_path=store"), "lacks the search path", "a path in PGOPTIONS fails no setup")
     dsn = site.environment["QL3_DSN"] + " options=-csearch_path=store"
     site.same(statement_findings(site, QL3_DSN=dsn), [("statement_path", "warn")], "a path that the wrappers may share is a warning")
     site.ql3("setup", "--yes", "--then", "UPDATE store.reports SET status = 'pending'")

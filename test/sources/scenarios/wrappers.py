@@ -172,7 +172,7 @@ def static_file_alone(site):
     site.stand_by()
     victim = site.hold("victim", "lost")
     site.hold("survivor", "kept")
-    site.same([site.ql3("pause", site.kind, "--reason", "it's slow").strip(), site.ql3("pause", "--all", "--reason", "again").strip()],
+    site.same([site.json("pause", site.kind, "--reason", "it's slow")["result"], site.json("pause", "--all", "--reason", "again")["result"]],
               ["paused", "unchanged"], "a pause needs no private server")
     victim.kill()
     await_check(site)
@@ -181,7 +181,7 @@ def static_file_alone(site):
     site.same([counts["alive"], counts["dead"], counts["unchecked"], counts["supervised"]], [1, 1, 0, True], "status counts the jobs")
     site.same([each["state"] for each in screens["workers"]["workers"]], ["dead", "alive"], "workers lists their workers")
     site.same(findings(site)["paused"]["text"].endswith("it's slow"), True, "doctor reports the pause")
-    site.same(site.ql3("resume", "--all", "--reason", "it is over").strip(), "resumed", "a resume needs none either")
+    site.same(site.json("resume", "--all", "--reason", "it is over")["result"], "resumed", "a resume needs none either")
     site.await_state("lost", "waiting")
     site.same([(each["action"], each["actor"]) for action in ("pause", "resume") for each in site.audit(action)],
               [("pause", "app"), ("resume", "app")], "both are in the audit log")

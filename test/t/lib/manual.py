@@ -12,6 +12,11 @@ def write_script(page, name, folder):
     return path
 
 
+def blocks_of(page, test):
+    """The page's shell blocks that are left to this test."""
+    return [part.partition("```")[0] for part in Path(ROOT, page).read_text().split(f"```sh elsewhere={test}\n")[1:]]
+
+
 def start_of(pid):
     """The column `started` of the manual's job probe."""
     return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19])
