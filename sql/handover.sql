@@ -8,25 +8,24 @@ BEGIN RAISE USING ERRCODE = (SELECT memo FROM t_handover.jobs WHERE id = job); E
 SELECT FROM ql3_attach_source('handover', 'lost', 'requeue'::regproc, max_failures => 2);
 CREATE VIEW shown AS SELECT j.state, j.reason, c.failure_count FROM ql3_jobs('handover') AS j JOIN control AS c USING (id);
 -- After `pause`, the supervisor `owner` claims the one job of the host "busy", and settles it.
-CREATE PROCEDURE visit(pause interval, owner text, verdict text, note text = NULL) LANGUAGE plpgsql AS $$
+CREATE PROCEDURE visit(pause interval, owner text, verdict text, note text = NULL, delay interval = '0') LANGUAGE plpgsql AS $$
 DECLARE held record;
 BEGIN
   UPDATE judgements SET judged_at = judged_at - pause WHERE kind = 'handover';
   UPDATE run_recovery_controls SET next_claim_at = next_claim_at - pause, due_at = due_at - pause WHERE (kind, state) = ('handover', 'retry');
-  UPDATE recovery_pages SET claimed_at = claimed_at - pause WHERE kinds = '{handover}';
   SELECT * INTO STRICT held FROM ql3_claim(owner, 16, '5 min', kinds => '{handover}');
   COMMIT;
-  PERFORM ql3_settle_page(owner::varchar, held.token, '{handover}', ARRAY[held.id], ARRAY[held.version], ARRAY[verdict], '{0}', ARRAY[note], '{busy}');
+  PERFORM ql3_settle_page(owner::varchar, held.token, '{handover}', ARRAY[held.id], ARRAY[held.version], ARRAY[verdict], ARRAY[delay], ARRAY[note], '{busy}');
 END $$;
 
 -- The five minutes count from the first handover, whichever supervisors repeat it.
 SELECT FROM list('live');
 CALL visit('0', 'idle:1', 'unknown');
 TABLE shown;
-CALL visit('2 min', 'other:1', 'unknown', 'not mine');
-CALL visit('2 min', 'idle:1', 'unknown');
+CALL visit('30 s', 'other:1', 'unknown', 'not mine');
+CALL visit('3 min', 'idle:1', 'unknown');
 TABLE shown;
-CALL visit('1 min', 'idle:1', 'unknown');
+CALL visit('5 min', 'idle:1', 'unknown');
 TABLE shown;
 SELECT verdict, evidence, times FROM history WHERE kind = 'handover';
 -- The host's verdict starts them again, and stays until they end.
@@ -34,7 +33,7 @@ CALL visit('0', 'busy:1', 'running');
 CALL visit('2 min', 'idle:1', 'unknown');
 CALL visit('4 min', 'idle:1', 'unknown');
 TABLE shown;
-CALL visit('1 min', 'idle:1', 'unknown');
+CALL visit('5 min', 'idle:1', 'unknown');
 TABLE shown;
 -- The next attempt of the job starts afresh.
 UPDATE jobs SET run_id = 'second';
@@ -68,35 +67,32 @@ CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed ov
 CALL visit('1 min', 'idle:1', 'retry', 'unknown: provider_unavailable: handed over');
 TABLE shown;
 
--- While its host claims, a repeated handover keeps the job's place in that host's backlog.
-CREATE VIEW minutes_ahead AS SELECT extract(minute FROM next_claim_at - due_at) FROM run_recovery_controls WHERE (kind, id) = ('handover', 'live');
+-- A repeated handover keeps the job's time for its host. The others wait as long again, for at most five minutes.
+CREATE VIEW minutes AS SELECT round(extract(epoch FROM next_claim_at - now()) / 60)::int AS host, round(extract(epoch FROM due_at - now()) / 60)::int AS others
+  FROM run_recovery_controls WHERE (kind, id) = ('handover', 'live');
 UPDATE jobs SET run_id = 'fifth';
 CALL visit('10 min', 'idle:1', 'unknown');
-CALL visit('1 min', 'idle:1', 'unknown');
-TABLE minutes_ahead;
--- The host takes another job, and holds it for two minutes.
-UPDATE run_recovery_controls SET next_claim_at = now() + '1 min', due_at = now() + '1 min' WHERE kind = 'handover';
-SELECT FROM list('slow');
-SELECT token, version FROM ql3_claim('busy:1', 1, '5 min', kinds => '{handover}') \gset
+SELECT due_at - next_claim_at FROM run_recovery_controls WHERE kind = 'handover';
 CALL visit('2 min', 'idle:1', 'unknown');
-TABLE minutes_ahead;
--- The job is reserved for that host again.
+TABLE minutes;
+CALL visit('1 h', 'idle:1', 'unknown', delay => NULL);
+TABLE minutes;
 SELECT count(*) FROM ql3_claim('idle:1', kinds => '{handover}');
--- The host ends that batch, and is lost.
-DELETE FROM jobs WHERE id = 'slow';
-SELECT ql3_settle('handover', 'slow', 'busy:1', :'token', :version, 'resolved');
-CALL visit('11 s', 'idle:1', 'unknown');
-TABLE minutes_ahead;
--- A recent batch counts although it has ended, but not that of a host with a longer name.
-UPDATE recovery_pages SET claimed_at = now() + '5 min', owner = 'busy2:1' WHERE (kinds, target_ids) = ('{handover}', '{slow}');
-CALL visit('11 s', 'idle:1', 'unknown');
-TABLE minutes_ahead;
-UPDATE recovery_pages SET owner = 'busy' WHERE owner = 'busy2:1';
-CALL visit('11 s', 'idle:1', 'unknown');
-SELECT minutes >= 3 FROM minutes_ahead AS m (minutes);
--- No job keeps its place for more than five minutes.
-CALL visit('2 min', 'idle:1', 'unknown');
-TABLE minutes_ahead;
+SELECT count(*) FROM ql3_claim('busy2:1', kinds => '{handover}');
+-- The reservation delays neither an observed death nor an operator.
+BEGIN;
+SELECT id FROM ql3_claim_jobs('idle:1', 1, '30 s', NULL, '{handover}', '{handover}', '{handover}', '{live}', ARRAY(SELECT lost_at FROM jobs), 1);
+ROLLBACK;
+SELECT ql3_release('handover', id, version, 'check it now') FROM control;
+-- A delay that the caller asks for holds for the host too.
+CALL visit('0', 'idle:1', 'unknown', delay => '2 min');
+TABLE minutes;
+-- The host's check ends the long reservation.
+CALL visit('2 min', 'busy:1', 'running');
+SELECT due_at - next_claim_at FROM run_recovery_controls WHERE kind = 'handover';
+-- A row of 1.8.0, as from a dump, is reserved although it is due.
+WITH old AS (UPDATE run_recovery_controls SET next_claim_at = now(), due_at = now() - interval '1 min' WHERE kind = 'handover' RETURNING 16 AS size)
+SELECT count(*) FROM old, ql3_claim('idle:1', old.size, kinds => '{handover}') WHERE clock_timestamp() < now() + interval '10 s';
 
 -- A handover does not read the history of the job's earlier runs.
 DO $$ BEGIN

@@ -151,7 +151,7 @@ SELECT id, result FROM ql3_settle_page('east:1', tok(24), '{settle,settle,settle
 SELECT id, state, owner, failure_count FROM control WHERE id LIKE 'o_' ORDER BY id;
 SELECT id FROM ql3_claim('east:1', 128, '5 min', tok(25)) WHERE id LIKE 'o_';
 SELECT id FROM ql3_claim('western', 128, '5 min', tok(26)) WHERE id LIKE 'o_';
-SELECT count(*) FROM ql3_explain('settle', 'o1') WHERE text LIKE '%reserved for west for the first 10 s%';
+SELECT count(*) FROM ql3_explain('settle', 'o1') WHERE text LIKE '%reserved for west until %';
 -- ... but for another incident.
 UPDATE jobs SET run_id = 'run-o3-2' WHERE id = 'o3';
 SELECT id, failure_count FROM ql3_claim('east:1', 128, '5 min', tok(27)) WHERE id LIKE 'o_';

@@ -26,4 +26,9 @@ constexpr std::int64_t default_recheck_delay(instant lost_at, instant clock) noe
   return (clock - since) / 2;
 }
 
+// Whether the note of a retry begins with the verdict unknown.
+constexpr bool says_unknown(std::string_view note) noexcept {
+  return note.substr(0, note.find(':')) == "unknown";
+}
+
 }  // namespace ql3

@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 96e6a1831bcb2c25
+-- Scripts: a577d3a2748716c5
 
 CREATE SCHEMA ql3;
 
@@ -206,6 +206,15 @@ CREATE TYPE ql3.observed_target AS (
 
 COMMENT ON TYPE ql3.observed_target IS 'a row of ql3_observe';
 
+CREATE TYPE ql3.overdue_check AS (
+	kind text COLLATE pg_catalog."C",
+	host text COLLATE pg_catalog."C",
+	jobs bigint,
+	due_since timestamp with time zone
+);
+
+COMMENT ON TYPE ql3.overdue_check IS 'A row of ql3_overdue_checks';
+
 CREATE TYPE ql3.readiness AS (
 	check_name text,
 	level text,
@@ -332,9 +341,11 @@ CREATE FUNCTION ql3.broken_promises() RETURNS SETOF ql3.broken_promise
     FROM controls AS c WHERE c.state = 'claimed' AND c.expires_at <= c.claimed_at
   UNION ALL
   -- A takeover goes by the due time, so it must not lie after the expiry; a wait is over when it is due.
+  -- A retry that names a supervisor is due when its reservation ends, which can be any time later.
   SELECT 'control_due', c.kind, c.id, format('state %s is due at %s, but ends at %s', c.state, c.due_at, coalesce(c.expires_at, c.next_claim_at))
     FROM controls AS c
-   WHERE (c.state = 'claimed' AND c.due_at > c.expires_at) OR (c.state IN ('retry', 'resolved') AND c.due_at > c.next_claim_at)
+   WHERE (c.state = 'claimed' AND c.due_at > c.expires_at)
+      OR (c.state IN ('retry', 'resolved') AND c.owner IS NULL AND c.due_at > c.next_claim_at)
   UNION ALL
   SELECT 'control_count', c.kind, c.id, format('version %s, failure count %s', c.version, c.failure_count)
     FROM controls AS c WHERE c.version < 0 OR c.failure_count < 0 OR c.failure_count > 1000000
@@ -536,7 +547,7 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
                                                             ql3_jobs,ql3_job_groups,ql3_job_details,ql3_find_dispatches,
-                                                            ql3_recovery_times}'::name[])
+                                                            ql3_recovery_times,ql3_overdue_checks}'::name[])
   UNION ALL
   SELECT p, 'SELECT', 'TABLE ' || c.oid::regclass, c.oid
     FROM unnest('{observer,operator,backup}'::text[]) AS p
@@ -814,6 +825,13 @@ CREATE FUNCTION ql3.ql3_observe_one(kind text, id text, token uuid DEFAULT NULL:
 
 COMMENT ON FUNCTION ql3.ql3_observe_one(kind text, id text, token uuid) IS 'Returns the state of one job. After a lost response, held shows whether the token holds the claim.';
 
+CREATE FUNCTION ql3.ql3_overdue_checks() RETURNS SETOF ql3.overdue_check
+    LANGUAGE c COST 10000 ROWS 10
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_overdue_checks';
+
+COMMENT ON FUNCTION ql3.ql3_overdue_checks() IS 'Counts the jobs whose next check has been due for five minutes, by kind and preferred supervisor. host is NULL for jobs that name none. Jobs that were never claimed, paused kinds and dispatches are left out.';
+
 CREATE FUNCTION ql3.ql3_park(kind text, id text, version bigint, reason text) RETURNS text
     LANGUAGE c
     SET search_path TO 'pg_catalog', 'pg_temp'
@@ -959,7 +977,7 @@ CREATE FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds t
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle_page';
 
-COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due. An unknown that names another supervisor never counts a failure. A retry that names a supervisor counts one only when another claims the job, and never with the note running.';
+COMMENT ON FUNCTION ql3.ql3_settle_page(owner character varying, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[], notes text[], next_owners text[]) IS 'Ends several claims of one batch as ql3_settle does, in one commit. Returns a result for each, in input order. For a verdict or a retry, next_owners can name the supervisor that checks the job next: an owner, or its part before a colon, such as a host. Other supervisors may claim the job 10 s after it is due, or up to five minutes after a repeated, unanswered handover. An unknown that names another supervisor is a handover, and never counts a failure. A retry that names a supervisor counts one only when another claims the job, and never with the note running.';
 
 CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sighting
     LANGUAGE c COST 1000 ROWS 100
@@ -1646,7 +1664,7 @@ COMMENT ON TABLE ql3.run_recovery_controls IS 'One row per claimed job: its inci
 
 COMMENT ON COLUMN ql3.run_recovery_controls.owner IS 'The holder of a claim, or the preferred supervisor of a retry.';
 
-COMMENT ON COLUMN ql3.run_recovery_controls.due_at IS 'When a claim next considers the job. NULL means only when its source lists it again.';
+COMMENT ON COLUMN ql3.run_recovery_controls.due_at IS 'When every supervisor''s claim next considers the job. NULL means only when its source lists it again. The preferred supervisor of a retry goes by next_claim_at.';
 
 COMMENT ON COLUMN ql3.run_recovery_controls.claim_mark IS 'Digest of the claiming transaction, which may not settle its own claim.';
 
@@ -2612,11 +2630,11 @@ CREATE INDEX recovery_pages_claimed_at_idx ON ql3.recovery_pages USING btree (cl
 
 CREATE INDEX recovery_pages_forget_after_idx ON ql3.recovery_pages USING btree (forget_after);
 
-CREATE INDEX recovery_pages_host_idx ON ql3.recovery_pages USING btree (split_part(owner, ':'::text, 1), claimed_at);
-
 CREATE INDEX run_recovery_controls_due_idx ON ql3.run_recovery_controls USING btree (kind, due_at) WHERE (due_at IS NOT NULL);
 
 CREATE INDEX run_recovery_controls_parked_idx ON ql3.run_recovery_controls USING btree (kind, id) WHERE (state = 'manual'::text);
+
+CREATE INDEX run_recovery_controls_reserved_idx ON ql3.run_recovery_controls USING btree (kind, owner, next_claim_at) WHERE ((next_claim_at IS NOT NULL) AND (owner IS NOT NULL));
 
 CREATE INDEX worker_checks_owner_idx ON ql3.worker_checks USING btree (owner);
 

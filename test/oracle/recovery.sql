@@ -5,7 +5,7 @@ CREATE TABLE oracle.job (id text PRIMARY KEY, status text NOT NULL, listed boole
 CREATE TABLE oracle.control (
   id text PRIMARY KEY, state text NOT NULL, owner text, token uuid, version bigint NOT NULL, expired boolean NOT NULL DEFAULT false,
   waits boolean NOT NULL DEFAULT false, due boolean NOT NULL DEFAULT true, failures int NOT NULL DEFAULT 0, status text NOT NULL,
-  ended text, answer text, was_running boolean NOT NULL DEFAULT false);
+  ended text, answer text, was_running boolean NOT NULL DEFAULT false, discards int NOT NULL DEFAULT 0);
 CREATE TABLE oracle.page (token uuid PRIMARY KEY, owner text);
 
 CREATE FUNCTION oracle.is_left(c oracle.control, who text) RETURNS boolean LANGUAGE sql AS $$
@@ -51,7 +51,7 @@ CREATE FUNCTION oracle.holds(c oracle.control, who text, t uuid, v bigint) RETUR
 -- Ends a claim. put: state, waits, due, failures.
 CREATE FUNCTION oracle.put(target text, st text, wait boolean, is_due boolean, fails int, request text, word text) RETURNS text LANGUAGE sql AS $$
   UPDATE oracle.control SET state = st, owner = NULL, token = NULL, expired = false, waits = wait, due = is_due, failures = fails,
-         ended = request, answer = word WHERE id = target RETURNING word $$;
+         ended = request, answer = word, discards = CASE word WHEN 'released' THEN discards ELSE 0 END WHERE id = target RETURNING word $$;
 
 -- How it goes on when the incident is over or resolved: free, put aside, or waiting because it is listed still.
 CREATE FUNCTION oracle.go_on(c oracle.control, same_only boolean, request text, word text) RETURNS text LANGUAGE plpgsql AS $$
@@ -59,6 +59,12 @@ DECLARE j oracle.job;
 BEGIN
   SELECT * INTO j FROM oracle.job WHERE id = c.id AND listed;
   IF NOT FOUND THEN RETURN oracle.put(c.id, 'resolved', false, false, 0, request, word); END IF;
+  -- From the third discarded claim in a row, the job waits.
+  IF j.status <> c.status AND same_only THEN
+    PERFORM oracle.put(c.id, CASE WHEN c.discards < 2 THEN 'available' ELSE 'retry' END, c.discards >= 2, true, 0, request, word);
+    UPDATE oracle.control SET discards = c.discards + 1 WHERE id = c.id;
+    RETURN word;
+  END IF;
   IF j.status <> c.status THEN RETURN oracle.put(c.id, 'available', false, true, 0, request, word); END IF;
   IF same_only THEN RETURN NULL; END IF;
   RETURN oracle.put(c.id, 'resolved', true, true, c.failures + 1, request, word);

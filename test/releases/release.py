@@ -135,6 +135,13 @@ class Server(Throwaway):
     def install_current(self):
         self.install(PGROOT / self.library, PGROOT / self.scripts)
 
+    def dead_probe(self):
+        """A value for --probe that finds every worker dead."""
+        probe = self.files / "dead"
+        probe.write_text("""#!/bin/sh\necho '{"verdict": "not_running"}'\n""")
+        probe.chmod(0o755)
+        return f"exec:{probe}"
+
     def create_database(self, name, template="template0"):
         Database(self, "postgres").rows(f'CREATE DATABASE "{name}" TEMPLATE "{template}"')
         return Database(self, name)

@@ -166,7 +166,8 @@ def check_recovery(db, tree):
         db.rows("INSERT INTO jobs (id, lease_expires_at, pid) VALUES ('killed', now(), %s)", worker.pid)
         worker.kill()
     probe = f"exec:{tree}/examples/own_table_probe"
-    result = db.ql3("supervise", "--once", "--json", "--probe", f"job={probe}", "--probe", f"run={probe}", user="supervisor")
+    # A run has no PID, for which that probe returns unknown since 1.8.0.
+    result = db.ql3("supervise", "--once", "--json", "--probe", f"job={probe}", "--probe", f"run={db.server.dead_probe()}", user="supervisor")
     ok(json.loads(result.stdout.splitlines()[-1])["failed"] == 0, f"{db.name}: ql3 supervise runs", result)
     same(db.column("SELECT id FROM jobs WHERE status = 'lost' ORDER BY id"), ["concluded", "killed"],
          f"{db.name}: the killed worker's job is recovered, and no live job")

@@ -43,14 +43,20 @@ TEST(IsNextOwner, is_the_name_or_begins_with_it_and_a_colon) {
 
 TEST(IsLeftToAnother, for_ten_seconds_from_its_time_on) {
   const auto left = [](const char* owner, instant clock) {
-    return ql3::is_left_to_another("west", owner, now, clock);
+    return ql3::is_left_to_another("west", owner, ql3::reserved_until(now, now), clock);
   };
   EXPECT_TRUE(left("east", now));
   EXPECT_TRUE(left("east", now + 10 * one_second - 1));
   EXPECT_FALSE(left("east", now + 10 * one_second));
   EXPECT_FALSE(left("west:7", now));
-  // A clock that stepped back holds nothing up.
-  EXPECT_FALSE(left("east", now - 1));
+  // A clock that stepped back holds nothing up for long.
+  EXPECT_FALSE(left("east", now - reach));
+}
+
+TEST(RepeatedReservation, is_as_long_as_the_wait_between_ten_seconds_and_five_minutes) {
+  EXPECT_EQ(ql3::repeated_reservation(now, now), 10 * one_second);
+  EXPECT_EQ(ql3::repeated_reservation(now - 45 * one_second, now), 45 * one_second);
+  EXPECT_EQ(ql3::repeated_reservation(ql3::instant_min, now), reach);
 }
 
 TEST(ClaimIsValid, is_exact_at_both_ends) {

@@ -9,9 +9,12 @@ namespace ql3::pg {
 // What the source says of a claimed target, asked after the row lock.
 enum class listing {
   same,     // still listed with the facts that the claim handed out
-  changed,  // listed with other facts: a new incident
   gone,     // not listed
   unknown,  // no source, or a blind one: nothing may be concluded from it
+  // Listed as a new incident, by the first column that differs.
+  new_run_id,
+  new_status,
+  new_lost_at,
 };
 
 struct situation {
@@ -83,10 +86,10 @@ void postpone_transition(conclusion& how);
 std::string_view conclude_claim(const situation& now, const conclusion& how,
                                 const unsigned char (&request)[digest_size], judgement_page& history);
 
-// The incident of a held claim is over, as a renewal or a repeated claim found: the target is free at once.
+// The incident of a held claim is over, as a renewal or a repeated claim found.
 void end_stale(const situation& now, const unsigned char (&request)[digest_size], judgement_page& history);
 
-inline bool is_over(listing listed) noexcept { return listed == listing::gone || listed == listing::changed; }
+inline bool is_over(listing listed) noexcept { return listed != listing::same && listed != listing::unknown; }
 
 // What the source says of the targets of a page that are still held, in key order.
 class page_listings {

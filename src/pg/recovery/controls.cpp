@@ -214,6 +214,7 @@ void end_claim(const locked_control& of, const ending& how) {
     to.digest(control_ended_digest, how.ended_digest).text(control_ended_result, how.ended_result);
   else to.clear(control_ended_digest).clear(control_ended_result);
   write(of.row, of.kind, to);
+  if (how.next_owner && how.next_claim_at) note_due(of.kind, *how.next_claim_at, how.next_owner);
 }
 
 void mark_left(const locked_control& of, instant clock) {

@@ -2,6 +2,7 @@
 // and no planner setting have a say in it.
 #pragma once
 
+#include "core/next_owner.hpp"
 #include "pg/server/arguments.hpp"
 #include "pg/session/session.hpp"
 #include "pg/source/reader.hpp"
@@ -51,6 +52,10 @@ struct locked_control {
   std::optional<std::string_view> detail;
 
   bool is_incident_of(const facts& now) const noexcept { return now.same_incident(run_id, status, lost_at); }
+  // Of a retry that has an owner.
+  instant reservation_end() const noexcept {
+    return reserved_until(control.next_claim_at, due_at.value_or(instant_min));
+  }
 };
 
 using target_name = own_table::row_name;

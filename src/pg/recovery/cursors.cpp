@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pg/recovery/named_marks.hpp"
 #include "pg/server/shared_memory.hpp"
 
 namespace ql3::pg {
@@ -13,7 +14,7 @@ constexpr std::int64_t due_late_min = 50'000;
 constexpr std::int64_t due_step_min = 10'000;
 
 // Another size of anything below is another layout. Raise the number, and the size in the assertion.
-constexpr int area_layout = 4;
+constexpr int area_layout = 5;
 
 constexpr int slot_count = sources_max + 2;  // the built-in kind, and the pages of claims
 
@@ -24,8 +25,7 @@ struct slot {
   bool seeded;
   char kind[kind_max + 1];
   place places[3];
-  Oid due_table;
-  instant due_from;  // counts for due_table only
+  stored_mark due;
   recent_claimers claimers;
 };
 
@@ -51,10 +51,11 @@ struct area {
   pg_atomic_uint64 oldest_history;  // the same time, read without the lock
   slot slots[slot_count];
   gap gaps[gap_count];
+  named_marks named;
 };
 static_assert(std::is_standard_layout_v<area> && std::is_trivially_default_constructible_v<area> &&
               std::is_trivially_copyable_v<slot>);
-static_assert(sizeof(void*) != 8 || sizeof(area) == 419'592);
+static_assert(sizeof(void*) != 8 || sizeof(area) == 499'920);
 
 void set_up_area(void* made, int tranche) {
   auto* const fresh = static_cast<area*>(made);
@@ -126,6 +127,10 @@ slot& slot_of(std::string_view kind, std::int64_t generation) noexcept {
   }
   found->used = ++mapped->clock;
   return *found;
+}
+
+stored_mark& mark_of(std::string_view kind, std::int64_t generation, std::optional<std::string_view> named) noexcept {
+  return named ? mapped->named.use(kind, *named, generation) : slot_of(kind, generation).due;
 }
 
 gap* gap_of(std::string_view kind, std::int64_t generation) noexcept {
@@ -206,32 +211,32 @@ bool take_sweep_turn(std::string_view kind, std::int64_t generation, instant clo
   return true;
 }
 
-due_mark read_due_mark(std::string_view kind, std::int64_t generation, Oid table) {
+due_mark read_due_mark(std::string_view kind, std::int64_t generation, Oid table,
+                       std::optional<std::string_view> named) {
   guard locked;
-  const slot& present = slot_of(kind, generation);
+  const stored_mark& present = mark_of(kind, generation, named);
   // Cursors of this backend alone cannot know what others write.
-  bool const known = present.due_table == table && is_shared();
-  return {known ? present.due_from : instant_min, mapped->late};
+  bool const known = present.table == table && is_shared();
+  return {known ? present.from : instant_min, mapped->late};
 }
 
 void advance_due_mark(std::string_view kind, std::int64_t generation, Oid table, const due_mark& read, instant began,
-                      instant to) {
+                      instant to, std::optional<std::string_view> named) {
   instant const mark = std::min(to, later(began, -due_late_min));
   // Small steps are not worth the lock.
   if (mark < 0 || (read.from != instant_min && mark - read.from < due_step_min)) return;
   guard locked;
   if (!is_shared() || mapped->late != read.late || GetCurrentTimestamp() < began) return;
-  slot& present = slot_of(kind, generation);
-  if (present.due_table == table && present.due_from >= mark) return;
+  stored_mark& present = mark_of(kind, generation, named);
+  if (present.table == table && present.from >= mark) return;
   // First the bound, then the mark: a writer that looks in between finds itself late.
   if (pg_atomic_read_u64(&mapped->highest) < static_cast<std::uint64_t>(mark))
     pg_atomic_write_u64(&mapped->highest, static_cast<std::uint64_t>(mark));
   pg_memory_barrier();
-  present.due_table = table;
-  present.due_from = mark;
+  present = {table, mark};
 }
 
-void note_due(std::string_view kind, instant due) {
+void note_due(std::string_view kind, instant due, std::optional<std::string_view> named) {
   map_area();
   pg_memory_barrier();
   bool const late = due <= GetCurrentTimestamp() - due_late_min || due < 0 ||
@@ -239,8 +244,12 @@ void note_due(std::string_view kind, instant due) {
   if (!late) return;
   guard locked;
   ++mapped->late;
+  if (named) {
+    if (stored_mark* const mark = mapped->named.find(kind, *named)) mark->from = std::min(mark->from, due);
+    return;
+  }
   for (slot& each : mapped->slots)
-    if (kind == each.kind && each.due_from > due) each.due_from = due;
+    if (kind == each.kind && each.due.from > due) each.due.from = due;
 }
 
 std::optional<std::int64_t> history_older_than(instant cutoff) {

@@ -45,16 +45,18 @@ struct due_mark {
   std::uint64_t late;  // number of late writes when it was read
 };
 // The mark speaks about one table: another `table` starts anew. (The pages of claims have one too, under no kind.)
-due_mark read_due_mark(std::string_view kind, std::int64_t generation, Oid table);
+// With `named`, these three functions are about the retries that name this supervisor, and their next_claim_at.
+due_mark read_due_mark(std::string_view kind, std::int64_t generation, Oid table,
+                       std::optional<std::string_view> named = {});
 
 // A scan that began at `began` with the mark `read` found that no row that is or may yet become visible is due before
 // `to`. Does nothing when a row was written late meanwhile, or the clock stepped back.
 void advance_due_mark(std::string_view kind, std::int64_t generation, Oid table, const due_mark& read, instant began,
-                      instant to);
+                      instant to, std::optional<std::string_view> named = {});
 
 // A row that is due at `due` has just been written, its index entry too. Whoever writes calls this afterwards: a scan
 // that missed the entry began before it, so its mark lies before now and the write is late by then.
-void note_due(std::string_view kind, instant due);
+void note_due(std::string_view kind, instant due, std::optional<std::string_view> named = {});
 
 // The number of the oldest judgement, for who removes the old ones. Some that were passed over may lie before.
 struct history_place {

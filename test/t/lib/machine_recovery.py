@@ -202,6 +202,8 @@ class Recovery:
                   "concluded": ("resolved", "available", "manual"), "stale": ("resolved", "available", "manual"),
                   "settled": {"retry": ("retry",), "manual": ("manual",)}.get(
                       verdict["disposition"], ("resolved", "available", "manual"))}[verdict["result"]]
+        if "changed_column" in (verdict["evidence"] or ""):  # repeated discards delay the next check
+            wanted = ("available", "retry")
         if new["state"] not in wanted:
             self.blame("as_told", f"{key}: {verdict['disposition']}, {verdict['result']}, and is {new['state']}")
         self.of_its_incident(key, old, verdict, clock)
