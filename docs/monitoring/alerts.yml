@@ -95,3 +95,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "no reporter has a login that can read this queue", runbook: "docs/3-operate/alerts.md#ql3queueunchecked"}
+      - alert: Ql3SupervisorsBehind
+        expr: max by (kind) (max_over_time(ql3_findings{check="checks_overdue"}[2m])) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "checks have been due for more than 5 minutes", runbook: "docs/3-operate/alerts.md#ql3supervisorsbehind"}

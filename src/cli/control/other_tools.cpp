@@ -52,7 +52,8 @@ std::vector<LostDump> find_lost_dumps(Connection& queue) {
   std::vector<LostDump> found;
   found.reserve(static_cast<std::size_t>(rows.rows()));
   for (int row = 0; row < rows.rows(); ++row) {
-    found.push_back({std::string(rows.text(row, 0)), std::string(rows.text(row, 1))});
+    found.push_back(
+        {std::string(rows.text(row, 0)), std::string(rows.text(row, 1)), rows.boolean(row, 2)});
   }
   return found;
 }

@@ -12,7 +12,8 @@ namespace ql3::cli::watch {
 // A login that can read all of the application's tables, but not all of ql3's.
 struct LostDump {
   std::string role;
-  std::string grants;  // the SQL that lets it run pg_dump again
+  std::string grants;            // the SQL that lets it run pg_dump again
+  bool needs_superuser = false;  // some of the tables belong to the extension
 };
 
 // Reads only the system catalogs.

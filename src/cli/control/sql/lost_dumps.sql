@@ -13,13 +13,14 @@ WITH relations AS MATERIALIZED (
 ), logins AS MATERIALIZED (
   SELECT r.oid, r.rolname FROM pg_roles AS r
    WHERE r.rolcanlogin AND NOT r.rolsuper AND has_database_privilege(r.oid, current_database(), 'CONNECT')
-     AND EXISTS (SELECT FROM relations WHERE NOT is_ours)
+     AND (EXISTS (SELECT FROM relations WHERE NOT is_ours)
+          OR r.oid = (SELECT datdba FROM pg_database WHERE datname = current_database()))
      AND NOT EXISTS (SELECT FROM relations AS theirs
                       WHERE NOT is_ours AND NOT (has_table_privilege(r.oid, theirs.oid, 'SELECT')
                                                  AND has_schema_privilege(r.oid, relnamespace, 'USAGE')))
-), remedies (role, statement) AS (
-  SELECT l.rolname,
-         CASE WHEN ours.extname IS NOT NULL THEN format('SELECT ql3.ql3_grant(%L, ''backup'');', l.oid::regrole)
+), remedies (role, is_of_extension, statement) AS (
+  SELECT l.rolname, ours.extname IS NOT NULL,
+         CASE WHEN ours.extname = 'ql3' THEN format('SELECT ql3.ql3_grant(%L, ''backup'');', l.oid::regrole)
               WHEN starts_with(n.nspname, 'ql3_') THEN format(
                 'GRANT USAGE ON SCHEMA %1$I TO %2$I; GRANT SELECT ON ALL TABLES IN SCHEMA %1$I TO %2$I; '
                 'GRANT SELECT ON ALL SEQUENCES IN SCHEMA %1$I TO %2$I;', n.nspname, l.rolname)
@@ -29,4 +30,5 @@ WITH relations AS MATERIALIZED (
    WHERE is_ours AND NOT (has_table_privilege(l.oid, ours.oid, 'SELECT')
                           AND has_schema_privilege(l.oid, n.oid, 'USAGE'))
    GROUP BY l.oid, l.rolname, ours.extname, n.nspname)
-SELECT role, string_agg(DISTINCT statement, ' ' ORDER BY statement) FROM remedies GROUP BY role ORDER BY role
+SELECT role, string_agg(DISTINCT statement, ' ' ORDER BY statement), bool_or(is_of_extension)
+  FROM remedies GROUP BY role ORDER BY role

@@ -231,3 +231,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, kind: job}
             exp_annotations: {summary: "no reporter has a login that can read this queue", runbook: "docs/3-operate/alerts.md#ql3queueunchecked"}
+  - name: Ql3SupervisorsBehind
+    interval: 1m
+    input_series:
+      # The finding is absent while a peer holds a lost host's jobs.
+      - {series: 'ql3_findings{kind="job",check="checks_overdue",level="warn"}', values: '1 1 1 stale 1x6 stale'}
+      - {series: 'ql3_findings{kind="resumed",check="checks_overdue",level="warn"}', values: '1 1 stale'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Ql3SupervisorsBehind}
+      - eval_time: 6m
+        alertname: Ql3SupervisorsBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: job}
+            exp_annotations: {summary: "checks have been due for more than 5 minutes", runbook: "docs/3-operate/alerts.md#ql3supervisorsbehind"}
+      - {eval_time: 10m, alertname: Ql3CheckFails}
+      - {eval_time: 15m, alertname: Ql3SupervisorsBehind}
