@@ -62,8 +62,6 @@ Datum with_discard(std::optional<Datum> evidence, const discarded_claim& claim) 
   return call([&] { return datumCopy(document, false, -1); });
 }
 
-// A renewal discards the rest of a slow batch. Those jobs return before the ones that were checked, so each gets a
-// turn.
 std::optional<std::int64_t> delay_after_discard(const locked_control& job, const discarded_claim& claim,
                                                 std::optional<std::int64_t> wanted) {
   if (!latest_discards(job, counted_claims::all, discards_in_series - 1)) return std::nullopt;

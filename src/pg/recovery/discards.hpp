@@ -11,8 +11,13 @@ struct discarded_claim {
   std::optional<std::string_view> verdict;  // a renewal, a handover and a plain retry have none
 };
 
-// The detail of a job that waits because of discards.
+// The detail of a job that waits because of discards, if its last claim had a verdict, and if it had none.
 inline constexpr std::string_view discards_note = "its incident changes during every check";
+inline constexpr std::string_view unchecked_discards_note = "its incident changed again before its check";
+
+inline bool has_discards_note(const locked_control& job) noexcept {
+  return job.detail == discards_note || job.detail == unchecked_discards_note;
+}
 
 // The evidence of the claim's row in the history, from which the next two functions read.
 Datum with_discard(std::optional<Datum> evidence, const discarded_claim& claim);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "pg/recovery/claim_page.hpp"
+#include "pg/recovery/named_jobs.hpp"
 
 namespace ql3::pg {
 
@@ -34,6 +35,21 @@ void claim_page::isolate_suspects() {
   if (std::any_of(taken_.begin(), taken_.end(), [](const taken_target& each) { return each.fresh; }))
     reopen_discovered();
   put_back_if([&](const taken_target& each) { return &each != &next; });
+}
+
+// With updated_at as lost_at, a job whose row keeps being saved is last in every batch. Behind a slow probe, a renewal
+// discards it each time, so nothing tells whether it is dead. Some claims therefore begin with such a job. The jobs
+// that are put back keep their place, and those that the caller has named never wait.
+void claim_page::lead_with_unchecked() {
+  constexpr std::uint64_t one_claim_in = 4;
+  if (request_.named != nullptr && !request_.named->ids.empty()) return;
+  bounded<const taken_target*> unchecked;
+  for (const taken_target& each : taken_)
+    if (each.lacks_verdict) unchecked.push_back(&each);
+  if (unchecked.empty() || random_bits() % one_claim_in != 0) return;
+  const taken_target& leader = *unchecked[static_cast<std::size_t>(random_bits() % unchecked.size())];
+  reopen_discovered();
+  put_back_if([&](const taken_target& each) { return precedes(each, leader); });
 }
 
 }  // namespace ql3::pg
