@@ -33,7 +33,7 @@ DECLARE
   crashed_at timestamptz;
   upgraded_at timestamptz;
 BEGIN
-  IF deaths + 2 = ql3_home.max_deaths() AND NOT ql3_home.can_postpone() THEN
+  IF deaths + 2 = ql3_home.max_deaths() AND NOT ql3_home.can_postpone() AND NOT ql3_home.has_movable_start(its_id, its_keys) THEN
     crashed_at := ql3_home.crashed_at(its_id, its_keys, since, its_worker);
   END IF;
   IF crashed_at IS NULL THEN

@@ -1,4 +1,5 @@
-// Requests to stop a worker go straight to the queue's database, so they need no running watcher.
+// Requests to stop a worker, or to start postponed jobs, go straight to the queue's database. So
+// they need no running watcher.
 #pragma once
 
 #include <string>
@@ -14,5 +15,9 @@ std::string stop_script(const SourceName& source, const std::string& call,
 
 // The same for the oldest job that has overrun --max-runtime, if a stop is due.
 std::string stop_overdue_script(const SourceName& source);
+
+// Like stop_script(), for the function that starts postponed jobs.
+std::string start_script(const SourceName& source, const std::string& call,
+                         const std::string& reason);
 
 }  // namespace ql3::cli::watch

@@ -40,6 +40,26 @@ std::vector<Finding> examine_given_up(const std::string& kind,
   return {finding};
 }
 
+std::vector<Finding> examine_postponed(const std::string& kind,
+                                       std::vector<oncall::PostponedJob> jobs) {
+  if (jobs.empty()) return {};
+  const oncall::PostponedJob& first = jobs.front();
+  std::string text =
+      fmt::format("after repeated deaths, the last attempt of job {} is due at {} (in {})",
+                  first.id, first.start_text(), oncall::duration_text(first.seconds_left));
+  if (jobs.size() > 1) text += ", and all are due by " + jobs.back().start_text();
+  Finding finding = warning("postponed", text, "once the cause is fixed").of(kind, first.id);
+  finding.id = first.id;
+  finding.count = std::ssize(jobs);
+  finding.title = fmt::format(
+      "{}{} of kind {} {} postponed", jobs.size() == oncall::postponed_jobs_max ? "At least " : "",
+      oncall::counted(finding.count, "job"), kind, jobs.size() == 1 ? "is" : "are");
+  finding.remedy = oncall::start_suggestion(kind);
+  finding.is_event = true;
+  finding.postponed = std::move(jobs);
+  return {finding};
+}
+
 oncall::Fates read_fates(Connection& queue, const watch::SourceName& source) {
   const Result row = watch::query_pinned(
       queue, "SET LOCAL lock_timeout = '2s';" + watch::set_local_role(source.owner) +

@@ -9,6 +9,9 @@ namespace ql3::cli::findings {
 std::vector<Finding> examine_given_up(const std::string& kind,
                                       std::vector<oncall::GivenUpJob> jobs);
 
+std::vector<Finding> examine_postponed(const std::string& kind,
+                                       std::vector<oncall::PostponedJob> jobs);
+
 // Names the first few jobs, each with the time of its failure.
 std::string given_up_text(std::span<const oncall::GivenUpJob> jobs);
 

@@ -9,6 +9,7 @@
 #include "cli/control/registration.hpp"
 #include "cli/oncall/given_up.hpp"
 #include "cli/oncall/overview.hpp"
+#include "cli/oncall/postponed.hpp"
 
 namespace ql3::cli::findings {
 
@@ -45,6 +46,7 @@ struct Finding {
   oncall::Seconds check_age = {};
   oncall::Seconds silent_for = {};  // since the last renewal of the jobs' wrappers
   std::vector<oncall::GivenUpJob> given_up = {};
+  std::vector<oncall::PostponedJob> postponed = {};
 
   // For a healthy worker: the text in two parts, so that a screen can state the second only once.
   std::string result = {};

@@ -145,6 +145,12 @@ void add_report(Json& json, const Report& report) {
                                  {"silent_seconds", or_null(problem.silent_for)}});
   }
   json["attention_capped"] = overview.is_partial;
+  json["postponed"] = Json::array();
+  for (const Finding& each : report.findings) {
+    for (const oncall::PostponedJob& job : each.postponed)
+      json["postponed"].push_back(
+          {{"kind", each.kind}, {"id", job.id}, {"start_at", job.start_at}});
+  }
 }
 
 }  // namespace ql3::cli::findings

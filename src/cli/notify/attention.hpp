@@ -46,6 +46,7 @@ class Attention {
  private:
   Causes read();
   void add_new_failures(const findings::Finding& finding, Causes& causes);
+  void add_postponed(const findings::Finding& finding, Causes& causes);
   void publish(const std::string& fault, std::chrono::seconds life);
 
   std::optional<Connection> control_;
@@ -58,6 +59,11 @@ class Attention {
   bool has_fault_row_ = false;
   bool has_warned_ = false;
   std::map<std::string, std::set<oncall::GivenUpJob>> given_up_;  // by kind, as last listed
+  struct Postponed {
+    std::map<std::string, std::string> starts;  // by ID, as last listed
+    std::size_t announcements = 0;
+  };
+  std::map<std::string, Postponed> postponed_;  // by kind
   Causes previous_;
   Causes confirmed_;
   std::future<Causes> pending_;

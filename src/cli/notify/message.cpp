@@ -63,6 +63,7 @@ std::string message_summary(const Changes& changes) {
   if (changes.open == 1) return "1 item needs attention";
   if (announces("given_up")) return "at least one job has failed";
   if (announces("worker_restarted")) return "a stalled worker was stopped";
+  if (changes.has_postponed_jobs || announces("postponed")) return "at least one job is postponed";
   if (changes.misses_a_queue || announces("other_owner")) return "a queue is not checked";
   return "nothing needs attention";
 }

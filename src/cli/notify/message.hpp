@@ -15,6 +15,7 @@ struct Changes {
   std::vector<Cause> ended;
   std::size_t open = 0;         // the causes that remain
   bool misses_a_queue = false;  // one belongs to another role
+  bool has_postponed_jobs = false;
 };
 
 // Its field "text" is safe for Slack and for the chat services that accept Slack's format. The

@@ -85,10 +85,13 @@ void Notifier::deliver() {
   const auto is_event = [](const auto& each) { return each.second.is_event; };
   std::erase_if(known, is_event);
   const auto events = static_cast<std::size_t>(std::ranges::count_if(confirmed_, is_event));
-  const bool misses_a_queue = std::ranges::any_of(
-      confirmed_, [](const auto& each) { return each.second.state == "other_owner"; });
+  const auto has_state = [&](const char* state) {
+    return std::ranges::any_of(confirmed_,
+                               [&](const auto& each) { return each.second.state == state; });
+  };
   const Changes changes{causes_not_in(unsent_, {}), causes_not_in(known, confirmed_),
-                        confirmed_.size() - events, misses_a_queue};
+                        confirmed_.size() - events, has_state("other_owner"),
+                        has_state("postponed")};
   const Clock::Time now = BootClock::now();
   if (changes.started.empty() && changes.ended.empty() && fault_.empty()) return;
   const bool is_all_clear = changes.open == 0 && std::ranges::none_of(unsent_, is_event);

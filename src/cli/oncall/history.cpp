@@ -8,6 +8,7 @@
 
 #include "cli/oncall/given_up.hpp"
 #include "cli/oncall/job_details.hpp"
+#include "cli/oncall/postponed.hpp"
 #include "cli/oncall/queue_facts.hpp"
 
 namespace ql3::cli::oncall {
@@ -95,6 +96,13 @@ std::vector<Recovery> latest_recoveries(std::span<JobStore* const> stores, std::
 
 std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   const std::optional<Recovery> last = last_recovery(store, id);
+  if (const auto postponed = find_postponed(store.kind(), id)) {
+    return fmt::format(
+        "Job {} was recovered{}. Its workers have died repeatedly, so its last attempt is "
+        "postponed until {} (in {}).",
+        id, last ? " " + last->text() : "", postponed->start_text(),
+        duration_text(postponed->seconds_left));
+  }
   if (!last) {
     const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);
     if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;

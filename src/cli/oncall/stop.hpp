@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/control/registration.hpp"
 #include "cli/oncall/job_store.hpp"
+#include "cli/oncall/source_session.hpp"
 #include "client/duration.hpp"
 
 namespace ql3::cli::oncall {
@@ -47,8 +47,7 @@ class WorkerStop {
   Job job_;
   std::string request_;
   // Without the extension:
-  std::optional<Connection> queue_;
-  watch::SourceName source_;
+  std::optional<SourceSession> queue_;
   std::optional<Job> attempt_;
 };
 

@@ -34,6 +34,23 @@ CLI::Option* add_time_limit(CLI::App& app, const char* name, std::optional<Milli
       ->type_name("TIME|off");
 }
 
+void add_last_attempt_delay(CLI::App& app, std::optional<Milliseconds>& into) {
+  static constexpr auto is_off = [](const std::string& text) {
+    return text == "0" || text == "off";
+  };
+  app.add_option_function<std::string>(
+         "--last-attempt-delay",
+         [&into](const std::string& text) {
+           into = is_off(text) ? Milliseconds(0) : parse_duration(text);
+         },
+         "after two or more deaths, postpone a job's last attempt by this time and up to a third "
+         "more, so that it outlasts a bad deploy (default 30min)")
+      ->check([](const std::string& text) -> std::string {
+        return is_off(text) ? "" : duration_fault(text, Milliseconds(0), std::chrono::days(7));
+      })
+      ->type_name("TIME|0");
+}
+
 }  // namespace
 
 CLI::Option* add_queue_schema(CLI::App& app, std::string& into) {
@@ -126,10 +143,11 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
          "--no-spare-deploys", [&into] { into.spare_deploys = false; },
          "undo an earlier --spare-deploys")
       ->excludes(spare);
+  add_last_attempt_delay(app, into.last_attempt_delay);
   add_time_limit(app, "--restart-stalled", into.restart_stalled,
                  "stop an idle worker that has left due jobs waiting for this long, so that its "
                  "process manager restarts it; a process that also serves requests is restarted as "
-                 "a whole (needs ql3 run; default off)");
+                 "a whole (needs ql3 run, and ql3 watch or ql3 supervise; default off)");
   app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
       ->transform(choice_of({"retry", "fail"}));
   app.add_flag_callback(

@@ -49,9 +49,10 @@ struct AttachRequest {
   std::string schema;
   std::string kind;
   std::optional<int> max_deaths;
-  std::optional<Milliseconds> max_runtime;      // 0: off
-  std::optional<Milliseconds> restart_stalled;  // 0: off
-  std::optional<Milliseconds> result_wait;      // 0: off
+  std::optional<Milliseconds> max_runtime;         // 0: off
+  std::optional<Milliseconds> restart_stalled;     // 0: off
+  std::optional<Milliseconds> result_wait;         // 0: off
+  std::optional<Milliseconds> last_attempt_delay;  // 0: off
   std::optional<bool> spare_deploys;
   std::optional<bool> has_outbox;
   std::string on_death;

@@ -77,6 +77,9 @@ std::string installation_comment(const Queue& queue) {
   if (settings.restart_stalled.count() != 0) {
     stored["restart_stalled_ms"] = settings.restart_stalled.count();
   }
+  if (settings.last_attempt_delay != default_last_attempt_delay) {
+    stored["last_attempt_delay_ms"] = settings.last_attempt_delay.count();
+  }
   if (settings.result_wait) stored["result_wait_ms"] = settings.result_wait->count();
   if (!settings.has_fence) stored["no_fence"] = true;
   if (!settings.then.empty()) stored["then"] = settings.then;

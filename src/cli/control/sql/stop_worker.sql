@@ -2,19 +2,11 @@
 -- extension. It calls the source's stop function, and writes to the shared audit log.
 DO $$
 DECLARE
-  transition constant text[] := @transition@;
   call jsonb := @call@;
   reply jsonb;
-  statement text;
+  statement constant text := (@statement@);
   event jsonb;
 BEGIN
-  -- Other roles may be able to create a function of that name.
-  SELECT format('SELECT %I.%I($1)', nspname, proname) INTO statement
-    FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
-   WHERE nspname = transition[1]::name AND proname = (transition[2] || '_stop')::name
-     AND oidvectortypes(proargtypes) = 'jsonb' AND prorettype = 'jsonb'::regtype
-     AND pg_get_userbyid(proowner) = current_user;
-
   -- A new hold waits for this lock, so no stop is requested after the hold has committed.
   LOCK TABLE @home@.ql3_watch_holds IN ROW SHARE MODE;
   IF statement IS NULL THEN

@@ -141,6 +141,8 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
   settings.restart_stalled = Milliseconds(stored.value("restart_stalled_ms", Milliseconds::rep{0}));
+  settings.last_attempt_delay =
+      Milliseconds(stored.value("last_attempt_delay_ms", default_last_attempt_delay.count()));
   settings.then = stored.value("then", "");
   settings.then_failed = stored.value("then_failed", "");
   settings.has_outbox = stored.value("outbox", false);

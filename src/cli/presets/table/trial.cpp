@@ -135,6 +135,13 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
         fmt::format("  --result-wait {}s\n", std::chrono::ceil<std::chrono::seconds>(wait).count());
   }
   if (options.inserter_runs) text += "  --inserter-runs\n";
+  if (!options.fail_when.empty() && !options.requeue.empty() && !queue.settings.fail_on_death) {
+    text +=
+        "--fail-when gets no spread, so a job that kills its worker can fail the jobs of its batch "
+        "that\n"
+        "never started. To avoid that, set --max-deaths to the number of attempts that a job "
+        "has.\n";
+  }
   try {
     const std::string count = evaluate_as_owner(
         database, queue, run_as, "SELECT count(*) FROM @table@ AS j WHERE @running:j@");

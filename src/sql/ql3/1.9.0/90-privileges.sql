@@ -16,7 +16,7 @@ CREATE OR REPLACE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege te
       ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_horizon,ql3_survey,ql3_survey_jobs}'),
       ('operator', '{ql3_dispatch_override,ql3_dispatch_record,ql3_confirm_promotion,ql3_halt_dispatch,
                      ql3_unhalt_dispatch,ql3_attach_source,ql3_detach_source,ql3_run_as_owner,ql3_pause,ql3_resume,ql3_import,ql3_prune,
-                     ql3_stop_worker,ql3_stop_progress,ql3_dispatch_release,ql3_dispatch_acknowledge,
+                     ql3_stop_worker,ql3_stop_progress,ql3_start_postponed,ql3_dispatch_release,ql3_dispatch_acknowledge,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,

@@ -1,0 +1,48 @@
+// The jobs whose last attempt ql3 has postponed. They wait in their queue, so no source lists them.
+#pragma once
+
+#include <map>
+
+#include "cli/inspect/reader.hpp"
+#include "cli/oncall/job_store.hpp"
+
+namespace ql3::cli::oncall {
+
+class QueueFacts;
+
+// The most that a screen lists, and that one call starts.
+inline constexpr std::size_t postponed_jobs_max = 1'000;
+
+struct PostponedJob {
+  std::string id;
+  std::string start_at;  // "2026-01-31T12:00:00Z"
+  std::int64_t seconds_left = 0;
+
+  // "2026-01-31 12:00:00 UTC".
+  std::string start_text() const;
+};
+
+// Those that start last, in the order of their starts. Throws StoreError.
+std::vector<PostponedJob> read_postponed(inspect::QueueReader& reader, const presets::Queue& queue);
+
+// Those with these IDs. As in QueueFacts, a queue that cannot be read has none. `facts` may be
+// null.
+std::map<std::string, PostponedJob> find_postponed(QueueFacts* facts, const std::string& kind,
+                                                   std::span<const std::string> ids);
+// The same for one job of the command's database.
+std::optional<PostponedJob> find_postponed(const std::string& kind, const std::string& id);
+
+Suggestion start_suggestion(const std::string& kind);
+// Empty unless the job is postponed.
+std::vector<Suggestion> start_suggestions(const std::string& kind, const std::string& id);
+
+struct PostponedStart {
+  PostponedJob job;
+  std::string result;  // see requeue_start in queues/common/postponed.sql
+};
+
+// Starts one batch, and audits that. No `ids` means all jobs. Throws StoreError.
+std::vector<PostponedStart> start_postponed(JobStore& store, const std::vector<std::string>& ids,
+                                            const std::string& reason, bool dry_run);
+
+}  // namespace ql3::cli::oncall
