@@ -40,3 +40,9 @@ SELECT id::text, attempted_at AT TIME ZONE 'UTC', NULL::interval, attempted_at A
 
 CREATE VIEW ql3_inline.failed AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND state = 'discarded';
+
+-- In Elixir, the pruner deletes a discarded job after 60 s.
+CREATE VIEW ql3_inline.pruned AS
+SELECT unnest(ql3_given.ids()::text[])
+EXCEPT
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]);

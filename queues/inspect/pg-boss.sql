@@ -50,3 +50,32 @@ LATERAL (SELECT id::text, started_on, coalesce(expire_seconds * interval '1 seco
 CREATE VIEW ql3_inline.failed AS
 SELECT job_key FROM unnest(ql3_given.ids()::text[]) AS job_key
  WHERE (SELECT state = 'failed' FROM ql3_queue.jobs WHERE name = substr(job_key, 38) AND id = left(job_key, 36)::uuid);
+
+-- Before the queue's retention has passed, only the application deletes a job. Release 10 archives it after 12 hours.
+CREATE VIEW ql3_inline.pruned AS
+SELECT d.job_id FROM ql3_home.deaths AS d JOIN ql3_queue.queue AS q ON q.name = substr(d.job_id, 38) COLLATE "default"
+ WHERE d.job_id = ANY (ql3_given.ids()::text[])
+   AND d.died_at < now() - nullif(coalesce((to_jsonb(q) ->> 'deletion_seconds')::integer, 43200), 0) * interval '1 s'
+   AND (SELECT true FROM ql3_queue.jobs WHERE name = q.name AND id = left(d.job_id, 36)::uuid) IS NULL;
+
+-- A retry of the job and a redrive of its dead letter would each run it. redrive() can select a letter from 12.35,
+-- whose schema is 43. Older letters may not name their job.
+CREATE VIEW ql3_inline.retry_advice AS
+SELECT CASE WHEN letter.is_waiting AND (SELECT max(version::integer) FROM ql3_queue.version) >= 43
+            THEN format('To retry it, call boss.redrive(%s, { ids: ["%s"] }), which moves its dead letter back.',
+                        to_json(j.dead_letter), letter.id)
+            WHEN letter.is_waiting OR NOT to_jsonb(j) ? 'source_id'
+            THEN format('To retry it, redrive its dead letter if that is still in the queue %s: send its data again, and delete it.',
+                        to_json(j.dead_letter))
+            ELSE format('Its dead letter no longer waits in the queue %s, so it may have been redriven or handled.',
+                        to_json(j.dead_letter)) END
+       || ' ql3 cannot see a copy that was sent again, so check that none has run.'
+  FROM (SELECT NULL::uuid AS source_id, NULL::text AS source_name) AS in_older_releases
+ CROSS JOIN unnest(ql3_given.ids()::text[]) AS job_key
+  LEFT JOIN LATERAL (
+         SELECT id, state < 'active' AS is_waiting FROM ql3_queue.jobs
+          WHERE name = (SELECT dead_letter FROM ql3_queue.jobs WHERE name = substr(job_key, 38) AND id = left(job_key, 36)::uuid)
+            AND source_id::text = left(job_key, 36) AND source_name = substr(job_key, 38)
+          ORDER BY created_on DESC LIMIT 1) AS letter ON true
+  JOIN ql3_queue.jobs AS j ON j.name = substr(job_key, 38) AND j.id = left(job_key, 36)::uuid
+ WHERE j.dead_letter <> j.name;

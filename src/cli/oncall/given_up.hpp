@@ -16,16 +16,19 @@ struct GivenUpJob {
   std::string id;
   std::string key;        // the ID, or ID/QUEUE for pg-boss
   std::string failed_at;  // "2026-01-31T12:00:00Z"
+  std::string sequel;     // see queues/common/deaths.sql
 
   auto operator<=>(const GivenUpJob&) const = default;
 };
 
-// Those of the last day, newest first, without jobs that were retried since. Throws StoreError.
+// Those of the last day, newest first, without jobs that were withdrawn or retried. Throws
+// StoreError.
 std::vector<GivenUpJob> read_given_up(inspect::QueueReader& reader, const presets::Queue& queue);
 
 struct FailureState {
-  bool has_ended = false;    // ql3 gave the job up, but its queue no longer has it as failed
-  std::string retry_advice;  // the queue's own way to retry the job, while it is given up
+  bool has_ended = false;      // ql3 gave the job up, but its queue no longer has it as failed
+  bool was_withdrawn = false;  // the application had replaced, removed or aborted it
+  std::string retry_advice;    // while it is given up: how to retry it, or why not
 };
 
 // Both concern a job of the command's database.

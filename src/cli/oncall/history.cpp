@@ -115,6 +115,12 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   }
   if (last->has_failed) {
     const FailureState state = read_failure_state(store.kind(), id);
+    if (state.was_withdrawn && state.has_ended) {
+      return fmt::format(
+          "Job {} was not requeued, because the application had replaced, removed or aborted it. "
+          "It ended {}.",
+          id, last->text());
+    }
     const std::string sequel =
         state.has_ended ? "It has since been retried or removed." : state.retry_advice;
     return fmt::format("Job {} was not requeued, but failed {}.{}{}", id, last->text(),
