@@ -3,6 +3,10 @@ require "active_record"
 require "delayed_job_active_record"
 require "erb"
 
+if ENV["LOCAL_ZONE"]
+  ENV["TZ"] = ENV["LOCAL_ZONE"]
+  (ActiveRecord.respond_to?(:default_timezone=) ? ActiveRecord : ActiveRecord::Base).default_timezone = :local
+end
 ActiveRecord::Base.establish_connection(adapter: "postgresql", database: ENV.fetch("PGDATABASE"))
 
 Hold = Struct.new(:name) do

@@ -73,7 +73,7 @@ def more_failures_than_are_listed(site):
     site.same([len(listed), oldest in listed], [1000, False], "--json lists the newest 1,000 jobs")
     lines = {tuple(line.split()) for line in site.ql3("doctor", "--verbose", codes=(0, 1)).splitlines()}
     site.ok(lines >= {(time, job) for job, time in listed.items()}, "and so does --verbose")
-    site.sql("DELETE FROM oban_jobs WHERE id <> %(id)s", id=oldest)
+    site.sql("UPDATE oban_jobs SET state = 'completed' WHERE id <> %(id)s", id=oldest)
     site.same(list(failures(site)), [oldest], "newer failures that have ended hide no older one")
 
 
@@ -86,3 +86,69 @@ def new_condition_revives_no_failure(site):
     site.ql3("setup", "--yes", "--kind", site.kind, "--running", "status IN ('running', 'starting')")
     site.same(list(failures(site)), [left], "a change of --running keeps the failed job, and lists none that was retried")
     del site.ids["retried"]
+
+
+# How an application withdraws the running job %(id)s.
+KEYED = "UPDATE graphile_worker._private_jobs SET key = id WHERE id = %(id)s;"
+WITHDRAWALS = {
+    "graphile_worker": {"replaced": KEYED + "SELECT graphile_worker.add_job('job', job_key := %(id)s, run_at := now() + interval '1 day')",
+                        "removed": KEYED + "SELECT graphile_worker.remove_job(%(id)s)"},
+    "procrastinate": {"aborted": "SELECT procrastinate_cancel_job_v1(%(id)s, true, false)",
+                      "replaced": """UPDATE procrastinate_jobs SET queueing_lock = 'sync' WHERE id = %(id)s;
+                                     INSERT INTO procrastinate_jobs (queue_name, task_name, queueing_lock, scheduled_at)
+                                     VALUES ('default', 'job', 'sync', now() + interval '1 day')"""},
+    "river": {"aborted": "UPDATE river_job SET metadata = jsonb_build_object('cancel_attempted_at', now()) WHERE id = %(id)s"}}
+
+
+def can_withdraw(source, _):
+    return None if source.kind in WITHDRAWALS else "a cancellation ends the running state at once"
+
+
+def withdraw_and_kill(site, others_state):
+    withdrawals = WITHDRAWALS[site.kind]
+    victim = site.hold("victim", "other", *withdrawals)
+    for job, statement in withdrawals.items():
+        site.sql(statement, id=site.ids[job])
+    victim.kill()
+    site.await_state("other", others_state)
+    for job in withdrawals:
+        site.await_state(job, "failed")
+        said = site.ql3("explain", site.kind, site.ids[job])
+        site.ok("the application had" in said and "To retry" not in said, f"the {job} job gets no advice", said)
+
+
+@scenario(can_withdraw, ci=["graphile_worker"], no_watcher=True)
+def withdrawn_job_is_not_given_up(site):
+    site.supervise()
+    withdraw_and_kill(site, "waiting")
+    site.same(failures(site), {}, "and no finding")
+
+
+@scenario(can_withdraw, ci=["procrastinate"], no_watcher=True)
+def withdrawn_job_at_its_limit(site):
+    site.supervise(attach=("--max-deaths", "1"))
+    withdraw_and_kill(site, "failed")
+    site.same(list(failures(site)), [site.ids["other"]], "only the worker's other job is given up")
+
+
+@scenario(only("graphile_worker", because="no other queue replaces a failed job"), no_watcher=True)
+def job_is_replaced_after_its_failure(site):
+    left, replaced = give_up(site, "left", "replaced")
+    site.sql(WITHDRAWALS[site.kind]["replaced"], id=replaced)
+    site.same([list(failures(site)), "To retry" in site.ql3("explain", site.kind, replaced)], [[left], False], "that ends the finding and the advice")
+
+
+@scenario(only("oban", "oban_no_trigger", "pg_boss", because="the queue keeps a failed job for more than a day"), ci=["oban"], no_watcher=True)
+def pruning_ends_no_finding(site):
+    pruned, retried = give_up(site, "pruned", "retried")
+    site.sql(RETRIES[site.kind], id=retried)
+    site.hold("heir", "retried")
+    site.finish("retried")
+    site.sql(f"DELETE FROM {site.source.table} WHERE id::text IN %(ids)s", ids=(pruned, retried) if site.source.has_trigger else (pruned,))
+    if site.kind == "pg_boss":
+        site.same(failures(site), {}, "a deletion within the queue's retention is the application's")
+        site.sql(f"UPDATE pgboss.queue SET deletion_seconds = 60; UPDATE {site.own('deaths')} SET died_at = died_at - interval '2 min'")
+    site.same(list(failures(site)), [pruned], "a pruned job stays listed, unless it was retried")
+    said = site.ql3("explain", site.kind, pruned)
+    site.ok("has been deleted" in said and "To retry" not in said, "no retry is advised for its missing row", said)
+    site.ids.clear()  # the comparison with the truth would take them for finished

@@ -2,7 +2,7 @@
 
 import re
 
-from suite import needs_failed_state, scenario
+from suite import needs_failed_state, only, scenario
 from wrapped_queue import INSTALLED
 
 BOSS = """const {{ PgBoss }} = await import(require.resolve("pg-boss")), boss = new PgBoss(process.env.DATABASE_URL);
@@ -45,3 +45,21 @@ def advice_retries_the_job(site):
         site.ok("To retry" not in explanation, "the advice runs the job again, and then ends")
         site.has(explanation, "It has since been retried or removed", "ql3 explain no longer leaves it at the failure")
         del site.ids["bad"]  # the comparison with the truth would take its retry for a requeue
+
+
+@scenario(only("pg_boss", because="no other queue has dead letters"), no_watcher=True)
+def dead_letter_is_redriven(site):
+    pattern, call = RETRIES["pg_boss"]
+    call(site, 'boss.createQueue("dead")')
+    site.supervise(attach=("--max-deaths", "1"))
+    victim = site.hold("victim", "bad", "other")
+    site.sql("UPDATE pgboss.job SET dead_letter = 'dead'")
+    victim.kill()
+    for job in ("bad", "other"):
+        site.await_state(job, "failed")
+    advice = site.ql3("explain", site.kind, site.ids["bad"])
+    site.has(advice, "ql3 cannot see a copy that was sent again", "the advice states its limit")
+    call(site, re.search(pattern, advice)[1])
+    site.same(site.sql("SELECT data ->> 'job', name = 'dead' FROM pgboss.job WHERE state < 'active' AND data ? 'job' ORDER BY 1"),
+              [("bad", False), ("other", True)], "it moves only that job's letter back")
+    site.ok("To retry" not in site.ql3("explain", site.kind, site.ids["bad"]), "and is not given again")

@@ -4,7 +4,7 @@ import collections
 import random
 
 # These files test what a preset declares, so their scenarios run with every source.
-PER_SOURCE = {"recovery", "detection", "functions", "operators", "upgrade", "follow_up", "given_up"}
+PER_SOURCE = {"recovery", "detection", "functions", "operators", "upgrade", "follow_up", "given_up", "postponed"}
 
 
 def group_of(cell):

@@ -177,7 +177,8 @@ def commands_fault(world):
         changed = [key for key, job in before.items() if job.state == "running" and after[key].course() != job.course()]
         if words[0] == "explain":
             lines += said.splitlines()
-        if status not in (0, 1) or any(before[key].live for key in changed) or (words[0] == "requeue" and status == 0 and not changed):
+        must_change = words[0] == "requeue" and "--postponed" not in words  # a postponed job is not running
+        if status not in (0, 1) or any(before[key].live for key in changed) or (must_change and status == 0 and not changed):
             return f"ql3 {match[1]} exited with {status}: {said}\nbefore: {before}\nafter: {after}"
     return None
 

@@ -1,0 +1,168 @@
+"""After two deaths, a job's last attempt waits until a bad deploy is likely to be over, or an operator starts it."""
+
+import datetime
+import html
+import re
+import shlex
+
+import truth
+from suite import PROGRAM, needs_slots, only, scenario, until
+from webhook import Receiver
+
+from scenarios import spread, upgrade
+
+START_COLUMNS = {kind: column for kind, (column, _) in spread.STARTS.items()} | {"delayed_job": "run_at"}
+# A library adds its own backoff, and a slow machine its pauses.
+MINUTES = range(24, 42)
+
+
+def postpones(source, _):
+    return None if source.kind in START_COLUMNS else "the source keeps its delays"
+
+
+def start_of(site, job):
+    [(start,)] = site.sql(f"SELECT {START_COLUMNS[site.kind]} FROM {site.source.table} WHERE id = %(id)s", id=site.ids[job])
+    return start.astimezone(datetime.UTC) if start.tzinfo else start.replace(tzinfo=datetime.UTC)
+
+
+def minutes_left(site, job):
+    return (start_of(site, job) - site.db.value("SELECT now()")).total_seconds() // 60
+
+
+def listed(site):
+    findings = site.json("doctor", codes=None, PGTZ="Asia/Kathmandu")["findings"]
+    assert all(each["check"] != "unreadable" for each in findings), findings
+    return {job["id"] for each in findings if each["check"] == "postponed" for job in each["jobs"]}
+
+
+def results(site, *words, codes=(0,)):
+    return {each["id"]: each["result"] for each in site.json("requeue", site.kind, "--postponed", *words, codes=codes)}
+
+
+def prepare(site, *options):
+    site.supervise(attach=options or spread.LIMIT)
+    spread.control_delays(site, "2 min" if site.kind in spread.STARTS else "0", "0")
+    site.hold("survivor", "kept")
+
+
+def die_twice(site, *jobs, **environment):
+    spread.die_once(site, *jobs)
+    site.same(listed(site), set(), "a first death postpones nothing")
+    site.hold("second", *jobs, **environment).kill()
+    until(lambda: all(site.state(job) == "waiting" for job in jobs), "the second requeue")
+
+
+@scenario(postpones, ci=["pg_boss"], no_watcher=True)
+def screens_give_the_time_and_the_command(site):
+    prepare(site)
+    spread.die_once(site, "job")
+    second = site.hold("second", "job")
+    # A wrapper that stays must do the requeue, because one that exits may not log it.
+    site.ql3("pause", site.kind, "--reason", "until the wrapper has ended")
+    second.kill()
+    site.ql3("resume", site.kind, "--reason", "it has ended")
+    site.await_state("job", "waiting")
+    site.ok(minutes_left(site, "job") in MINUTES, "the last attempt is half an hour away", str(start_of(site, "job")))
+
+    screens = {"explain": site.ql3("explain", site.kind, site.ids["job"], PGTZ="Asia/Kathmandu"),
+               "status": site.ql3("status"),
+               "doctor": site.ql3("doctor", codes=None),
+               "the web page": html.unescape(truth.overview_page(site.outcome.launch))}
+    receiver = Receiver()
+    reporting = ("supervise",) if site.mode == "supervise" else ("watch", "--report-only")
+    reporter = site.start(PROGRAM, *reporting, "--recheck", "1s", QL3_NOTIFY=receiver.url)
+    screens["the webhook"] = until(lambda: receiver.events("started", "postponed"), "the webhook")[0]["detail"]
+    reporter.terminate()
+    if site.mode == "no_watcher":
+        site.supervisor.expect("postponed")
+        screens["the wrapper's log"] = site.supervisor.output()
+    for name, text in screens.items():
+        site.has(text, f"{start_of(site, 'job'):%F %T} UTC", f"{name} has the time")
+        site.has(text, f"ql3 requeue {site.kind} --postponed", f"{name} has the command")
+    site.same([each["id"] for each in site.json("status")["postponed"]], [site.ids["job"]], "status --json lists it")
+
+    site.ql3(*shlex.split(re.search(r"ql3 (requeue .*)", screens["explain"])[1]), "--yes")
+    site.ok(minutes_left(site, "job") < 0, "the command makes a single job due at once")
+    site.has(site.ql3("explain", site.kind, site.ids["job"]), "It awaits its next attempt", "explain does not take that for its end")
+    site.same([(each["actor"], each["id"]) for each in site.audit("start_postponed")], [("app", site.ids["job"])], "and is audited")
+    site.hold("third", "job")
+    site.finish("job")
+    site.same([site.starts("job"), site.starts("kept"), listed(site)], [["first", "second", "third"], ["survivor"], set()], "the job finishes")
+
+
+@scenario(postpones, needs_slots, ci=["oban"], no_watcher=True)
+def command_starts_only_postponed_jobs(site):
+    prepare(site)
+    jobs = ("a", "b", "named", "locked", "rescheduled")
+    die_twice(site, *jobs)
+    ids, minutes = site.ids, [minutes_left(site, job) for job in jobs]
+    site.ok(set(minutes) <= set(MINUTES) and max(minutes) - min(minutes) > 5, "the starts lie 30 to 40 minutes ahead", str(minutes))
+    column = START_COLUMNS[site.kind]
+    site.sql(f"UPDATE {site.source.table} SET {column} = {column} + interval '1 day' WHERE id = %(id)s", id=ids["rescheduled"])
+    before = {job: start_of(site, job) for job in jobs}
+    site.same(results(site, "--dry-run"), {ids[job]: "eligible" for job in jobs[:4]}, "a rescheduled job is no longer postponed")
+    site.same(results(site, "--yes", ids["rescheduled"], ids["kept"], "no' such", codes=(1,)),
+              dict.fromkeys([ids["rescheduled"], ids["kept"], "no' such"], "stale"), "other jobs are rejected")
+    site.ql3("pause", site.kind, "--reason", "the cause is unknown")
+    site.has(site.ql3("requeue", site.kind, "--postponed", "--yes", codes=(1, 3)), "paused", "and so is a paused kind")
+    site.ql3("resume", site.kind, "--reason", "it is fixed")
+    site.same([{job: start_of(site, job) for job in jobs}, site.audit("start_postponed")], [before, []], "none of that changes anything")
+
+    site.same([results(site, "--yes", ids["named"]), minutes_left(site, "named") < 0], [{ids["named"]: "requeued"}, True], "a named job is due at once")
+    application = site.connect()
+    application.rows(f"BEGIN; SELECT FROM {site.source.table} WHERE id = %s FOR UPDATE", ids["locked"])
+    site.same(results(site, "--yes", "--reason", "it's fixed", codes=(1,)), {ids["a"]: "requeued", ids["b"]: "requeued", ids["locked"]: "busy"},
+              "a locked job holds up no other")
+    application.rows("COMMIT")
+    moved = [start_of(site, job) for job in "ab"]
+    site.same(results(site, "--yes")[ids["locked"]], "requeued", "a repeat starts it")
+    site.ok(all(minutes_left(site, job) < 2 for job in jobs[:4]) and abs(moved[0] - moved[1]).total_seconds() >= 60, "the jobs start apart, within two minutes")
+    site.same([start_of(site, job) for job in ("a", "b", "rescheduled")], [*moved, before["rescheduled"]], "the other jobs keep their times")
+    site.same([[each["reason"] for each in site.audit("start_postponed")].count("it's fixed"), site.starts("kept")], [1, ["survivor"]], "the reason is stored")
+
+
+@scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), ci=["delayed_job"], no_watcher=True)
+def postponed_job_fails_no_check(site):
+    prepare(site, "--max-deaths", "4", "--last-attempt-delay", "3h")
+    site.finish("kept")
+    site.add("kept2")
+    site.await_start("survivor", "kept2")
+    die_twice(site, "job")
+    site.same(listed(site), set(), "a job with two attempts left is not postponed")
+    site.hold("third", "job").kill()
+    site.await_state("job", "waiting")
+    site.ok(170 < minutes_left(site, "job") <= 180, "the option sets the delay")
+    site.ok(until(lambda: site.json("doctor", codes=None)["ok"] and not site.json("status")["attention"], "quiet checks"), "it is not reported as a crash loop")
+
+
+@scenario(only("delayed_job", "delayed_job_no_trigger", because="no other library can write local times"), no_watcher=True)
+def local_times_are_not_postponed(site):
+    site.environment["LOCAL_ZONE"] = "America/Sao_Paulo" if site.mode == "no_watcher" else "Africa/Lagos"
+    prepare(site)
+    die_twice(site, "job")
+    site.same(listed(site), set(), "the job is not postponed")
+    site.hold("third", "job")
+    site.same([site.starts("job"), site.starts("kept")], [["first", "second", "third"], ["survivor"]], "it runs again")
+
+
+@scenario(postpones, upgrade.is_preset_of_wrappers, ci=["pgqueuer"], no_watcher=True)
+def older_preset_keeps_its_times(site):
+    program = upgrade.program_with_preset_of("92c2d549", site)
+    said = site.execute(program, "setup", "--yes", *site.source.watch_options, *spread.LIMIT, "--last-attempt-delay", "1h")
+    site.has(said, "--last-attempt-delay has no effect", "the setup says so")
+    site.stand_by()
+    spread.control_delays(site, "0", "0")
+    site.hold("survivor", "kept")
+    spread.die_once(site, "job")
+    site.hold("second", "job").kill()
+    site.await_state("job", "waiting")
+    site.same([minutes_left(site, "job") < 3, site.starts("kept")], [True, ["survivor"]], "its job is not postponed")
+
+
+@scenario(only("no_watcher", because="the setup is the same in every mode"), ci=["tasks"], no_watcher=True)
+def setup_says_where_the_delay_applies(site):
+    said = site.ql3("setup", "--yes", *site.source.watch_options, "--last-attempt-delay", "45min")
+    site.same("has no effect" in said, site.kind not in START_COLUMNS, "only a queue that keeps its times gets the warning")
+    site.same("--fail-when gets no spread" in said, site.kind == "tasks", "--fail-when gets its own")
+    site.ql3("setup", "--yes", "--kind", site.kind, "--max-deaths", "9")
+    site.same(site.db.value(f"SELECT {site.own('last_attempt_delay')}()"), datetime.timedelta(minutes=45), "a later setup keeps the delay")
