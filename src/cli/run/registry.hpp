@@ -120,6 +120,7 @@ struct Check {
     std::string id;
     Fate fate = Fate::error;
     std::string reason;
+    bool is_postponed = false;
   };
 
   Next next = Next::done;
