@@ -13,6 +13,7 @@
 #include "cli/database_in_use.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/fate_notice.hpp"
+#include "cli/hint.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
 #include "client/base/text.hpp"
@@ -23,7 +24,11 @@ namespace ql3::cli {
 namespace {
 
 // In the order of Group.
-constexpr const char* headings[] = {"Subcommands", "Jobs", "Setup", "Dispatches", "Maintenance"};
+constexpr const char* headings[] = {"Subcommands", "Jobs", "Administration", "Dispatches",
+                                    "Maintenance"};
+
+// What a new user runs, in that order. The other commands follow by name.
+constexpr std::string_view leading_commands[] = {"setup", "run", "doctor"};
 
 // Each file's constant enters itself, in no particular order.
 std::vector<const Command*>& commands() {
@@ -41,13 +46,17 @@ Command::Command(Group group, const char* name, const char* about, DatabaseUse d
 
 void Command::add_all(CLI::App& program, Run& run, DatabaseUse& database) {
   const auto place = [](const Command* one) {
-    return std::tuple(one->group_, std::string_view(one->name_));
+    return std::tuple(one->group_,
+                      std::ranges::find(leading_commands, std::string_view(one->name_)),
+                      std::string_view(one->name_));
   };
   std::vector<const Command*>& all = commands();
   std::sort(all.begin(), all.end(),
             [&](const Command* a, const Command* b) { return place(a) < place(b); });
   for (const Command* const one : all) {
-    CLI::App& app = *program.add_subcommand(one->name_, one->about_);
+    const bool is_marked = one->group_ == Group::dispatches || needs_extension(one->name_);
+    CLI::App& app = *program.add_subcommand(
+        one->name_, fmt::format("{}{}", one->about_, is_marked ? " (needs the extension)" : ""));
     app.group(headings[static_cast<int>(one->group_)])->fallthrough();
     app.callback([&run, &database, one, declared = one->declare_(app)] {
       run = declared;

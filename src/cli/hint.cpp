@@ -59,10 +59,8 @@ std::string hint_for_connection(const StoreError& error) {
       "Check the host, port and database name in {}, and that the server is running.", setting);
 }
 
-bool needs_extension() {
-  const std::string& command = invoked.command;
-  return invoked.is_dispatch || command == "attach" || command == "supervise" ||
-         command == "import";
+bool invocation_needs_extension() {
+  return invoked.is_dispatch || needs_extension(invoked.command);
 }
 
 std::string hint_for_missing_extension() {
@@ -75,7 +73,7 @@ std::string hint_for_missing_extension() {
            "with --dsn." +
            restore_warning;
   }
-  if (needs_extension()) {
+  if (invocation_needs_extension()) {
     return "Run \"ql3 setup\" to recover jobs without the extension. This command needs it: CREATE "
            "EXTENSION ql3 there." +
            (invoked.command == "attach" ? "" : restore_warning);
@@ -88,8 +86,8 @@ std::string hint_for_missing_extension() {
 
 std::string plain_cause(const StoreError& error) {
   if (lacks_extension(error)) {
-    return needs_extension() ? "this database does not have the extension ql3"
-                             : "ql3 is not set up in this database";
+    return invocation_needs_extension() ? "this database does not have the extension ql3"
+                                        : "ql3 is not set up in this database";
   }
   if (!error.server().message.empty()) return with_database_in_use(error.server().message);
   std::string cause = error.what();
@@ -163,6 +161,11 @@ std::string hint_for(const StoreError& error) {
     default: break;
   }
   return {};
+}
+
+bool needs_extension(std::string_view command) {
+  return command == "attach" || command == "bench" || command == "import" || command == "prune" ||
+         command == "supervise" || command == "verify";
 }
 
 }  // namespace ql3::cli

@@ -27,4 +27,7 @@ std::string hint_for(const StoreError& error);
 // Without `quotes_server`, a log omits the server's text, which may name the caller's objects.
 void log_failure(const StoreError& error, bool quotes_server = true);
 
+// Whether this subcommand fails in the default setup. All those on dispatches do too.
+bool needs_extension(std::string_view command);
+
 }  // namespace ql3::cli

@@ -122,11 +122,13 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
   const std::string& name = command.get_name();
   apply_database_url_fallback(command, database.url);
   note_database_in_use(command, database.url);
-  set_invocation({name, is_in_group(command, Group::dispatches),
-                  database_setting(command, words, database.url)});
+  const bool is_dispatch =
+      is_in_group(command, Group::dispatches) ||
+      (name == "explain" && command.get_option("KIND")->as<std::string>() == "dispatch");
+  set_invocation({name, is_dispatch, database_setting(command, words, database.url)});
   run = watch::route_command(command, database, run);
   if (database.under_watch == UnderWatch::unregister) run = ask_before_detach(command, run);
-  if (name == "status" || name == "explain" || name == "web" || name == "requeue")
+  if (!is_dispatch && (name == "status" || name == "explain" || name == "web" || name == "requeue"))
     run = explain_missing_setup(run);
   if (name == "run" || name == "web") log::begin_service();
   // These four time their own statements, so they get no additional one.

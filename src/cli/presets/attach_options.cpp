@@ -147,7 +147,7 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   add_time_limit(app, "--restart-stalled", into.restart_stalled,
                  "stop an idle worker that has left due jobs waiting for this long, so that its "
                  "process manager restarts it; a process that also serves requests is restarted as "
-                 "a whole (needs ql3 run, and ql3 watch or ql3 supervise; default off)");
+                 "a whole (needs ql3 run, and a recovering watcher; default off)");
   app.add_option("--on-death", into.on_death, "what happens to a dead worker's job (default retry)")
       ->transform(choice_of({"retry", "fail"}));
   app.add_flag_callback(
