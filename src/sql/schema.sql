@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: a577d3a2748716c5
+-- Scripts: 349e35eca769246a
 
 CREATE SCHEMA ql3;
 
@@ -542,7 +542,7 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
       ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_horizon,ql3_survey,ql3_survey_jobs}'),
       ('operator', '{ql3_dispatch_override,ql3_dispatch_record,ql3_confirm_promotion,ql3_halt_dispatch,
                      ql3_unhalt_dispatch,ql3_attach_source,ql3_detach_source,ql3_run_as_owner,ql3_pause,ql3_resume,ql3_import,ql3_prune,
-                     ql3_stop_worker,ql3_stop_progress,ql3_dispatch_release,ql3_dispatch_acknowledge,
+                     ql3_stop_worker,ql3_stop_progress,ql3_start_postponed,ql3_dispatch_release,ql3_dispatch_acknowledge,
                      ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
@@ -985,6 +985,13 @@ CREATE FUNCTION ql3.ql3_sightings(kind text, names text[]) RETURNS SETOF ql3.sig
     AS '$libdir/ql3', 'ql3_sightings';
 
 COMMENT ON FUNCTION ql3.ql3_sightings(kind text, names text[]) IS 'The stored sightings under these names (at most 20,000), oldest first';
+
+CREATE FUNCTION ql3.ql3_start_postponed(kind text, reason text, ids text[] DEFAULT NULL::text[], dry_run boolean DEFAULT false) RETURNS json
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_start_postponed';
+
+COMMENT ON FUNCTION ql3.ql3_start_postponed(kind text, reason text, ids text[], dry_run boolean) IS 'Makes the postponed last attempts of a preset due within two minutes, or a single one at once, and audits it. NULL for ids means all. A call covers at most 1000 jobs, so repeat it until the key moved is 0. The key jobs has the id, start_at and result of each. The key result is done, or unsupported for a source that postpones nothing.';
 
 CREATE FUNCTION ql3.ql3_stop_overdue(kind text) RETURNS json
     LANGUAGE c

@@ -1,4 +1,4 @@
-// ql3_recovery_times and ql3_last_alive. See "Time to recovery" in docs/3-operate/alerts.md.
+// ql3_recovery_times and ql3_last_alive. See "Time to recovery" in docs/6-reference/metrics.md.
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
 
