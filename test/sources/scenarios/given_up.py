@@ -1,8 +1,9 @@
 """A job that ql3 has failed is reported until it is retried."""
 
 import datetime
+import signal
 
-from suite import needs_failed_state, only, scenario
+from suite import needs_failed_state, only, scenario, send
 
 RETRIES = {
     "graphile_worker": "SELECT graphile_worker.reschedule_jobs(ARRAY[%(id)s::bigint], attempts := 0, run_at := now())",
@@ -107,6 +108,7 @@ def can_withdraw(source, _):
 def withdraw_and_kill(site, others_state):
     withdrawals = WITHDRAWALS[site.kind]
     victim = site.hold("victim", "other", *withdrawals)
+    send(victim.tree()[2:3], signal.SIGSTOP)  # or the worker itself would end an aborted job
     for job, statement in withdrawals.items():
         site.sql(statement, id=site.ids[job])
     victim.kill()
