@@ -15,7 +15,8 @@ namespace {
 // The comment of ql3_watch_apply has "[KIND PRESET]" for each table. Any role can create such
 // functions, so only those of the login's roles count.
 constexpr const char* kind_notes_query = R"(
-SELECT f.oid::regprocedure AS keeper, nspname, coalesce(obj_description(f.oid, 'pg_proc'), '') AS note
+SELECT f.oid::regprocedure AS keeper, nspname,
+       coalesce(obj_description(f.oid, 'pg_proc'), '') AS note
   FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
  WHERE proname = 'ql3_watch_apply' AND pg_has_role(proowner, 'USAGE'))";
 
@@ -55,7 +56,9 @@ bool change_kind_notes(Connection& connection, const std::string& condition,
 std::string LostOptions::fix() const {
   const bool is_table = preset == presets::custom_table_preset;
   return "repeat its setup with all its former options: " +
-         setup_command(kind, is_table ? "--table NAME OPTIONS" : "--preset " + preset + " OPTIONS");
+         setup_command(kind,
+                       is_table ? "--table NAME OPTIONS" : "--preset " + preset + " OPTIONS") +
+         (is_table ? "; or, if the queue is gone, run " + printed_command("detach", kind) : "");
 }
 
 std::vector<LostOptions> find_lost_options(Connection& connection,
