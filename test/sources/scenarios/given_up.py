@@ -3,6 +3,7 @@
 import datetime
 import signal
 
+from release import build_cli
 from suite import needs_failed_state, only, scenario, send
 
 RETRIES = {
@@ -115,6 +116,10 @@ def withdraw_and_kill(site, others_state):
     site.await_state("other", others_state)
     for job in withdrawals:
         site.await_state(job, "failed")
+
+
+def check_no_advice(site):
+    for job in WITHDRAWALS[site.kind]:
         said = site.ql3("explain", site.kind, site.ids[job])
         site.ok("the application had" in said and "To retry" not in said, f"the {job} job gets no advice", said)
 
@@ -123,6 +128,7 @@ def withdraw_and_kill(site, others_state):
 def withdrawn_job_is_not_given_up(site):
     site.supervise()
     withdraw_and_kill(site, "waiting")
+    check_no_advice(site)
     site.same(failures(site), {}, "and no finding")
 
 
@@ -130,7 +136,19 @@ def withdrawn_job_is_not_given_up(site):
 def withdrawn_job_at_its_limit(site):
     site.supervise(attach=("--max-deaths", "1"))
     withdraw_and_kill(site, "failed")
+    check_no_advice(site)
     site.same(list(failures(site)), [site.ids["other"]], "only the worker's other job is given up")
+
+
+@scenario(can_withdraw, only("no_watcher", because="the upgrade is the same in every mode"), no_watcher=True, extended=True)
+def job_was_withdrawn_before_the_upgrade(site):
+    site.execute(build_cli("92c2d549"), "setup", "--yes", *site.source.watch_options, "--max-deaths", "2")
+    site.stand_by()
+    site.hold("first", "other").kill()
+    site.await_state("other", "waiting")
+    withdraw_and_kill(site, "failed")
+    site.set_up()
+    site.same(list(failures(site)), [site.ids["other"]], "only the job that its deaths have failed is given up")
 
 
 @scenario(only("graphile_worker", because="no other queue replaces a failed job"), no_watcher=True)
