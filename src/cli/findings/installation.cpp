@@ -200,8 +200,10 @@ std::vector<Finding> examine_schemas(inspect::QueueReader& reader) {
   std::vector<Finding> found = schemas.findings();
   const inspect::QueueSnapshot queues = reader.queues();
   for (const watch::LostOptions& lost :
-       watch::find_lost_options(reader.connection(), {queues.begin(), queues.end()}))
+       watch::find_lost_options(reader.connection(), {queues.begin(), queues.end()})) {
     found.push_back(failure("options_lost", watch::LostOptions::text, lost.fix()).of(lost.kind));
+    found.back().title = "Queue " + lost.kind;  // ql3 doctor's headline may name another
+  }
   return found;
 }
 
