@@ -18,6 +18,21 @@ LATERAL (
                    OR state IN ('active', 'retry', 'failed') AND policy = 'key_strict_fifo'))
    GROUP BY name) AS w;
 
+-- A failed job keeps its key in a key_strict_fifo queue, and a flow's jobs wait for their parents to complete.
+CREATE VIEW ql3_inline.blocked AS
+SELECT failed.id::text, j.id::text, greatest(j.start_after, j.created_on)
+  FROM ql3_queue.jobs AS failed JOIN ql3_queue.jobs AS j USING (name, singleton_key)
+ WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue WHERE policy = 'key_strict_fifo'))
+   AND failed.state = 'failed' AND failed.policy = 'key_strict_fifo' AND j.state < 'active'
+ UNION ALL
+SELECT failed.id::text, j.id::text, greatest(j.start_after, j.created_on)
+  FROM (VALUES (NULL::text, NULL::uuid, NULL::text, NULL::uuid))
+       AS in_older_releases (parent_name, parent_id, child_name, child_id),
+       LATERAL (SELECT parent_name, parent_id, child_name, child_id FROM ql3_optional.job_dependency AS d) AS d
+  JOIN ql3_queue.jobs AS failed ON (failed.name, failed.id) = (d.parent_name, d.parent_id)
+  JOIN ql3_queue.jobs AS j ON (j.name, j.id) = (d.child_name, d.child_id)
+ WHERE failed.state = 'failed' AND j.state < 'active';
+
 CREATE VIEW ql3_inline.taken AS
 SELECT name::text FROM ql3_queue.jobs
  WHERE state IN ('retry', 'active', 'completed', 'cancelled', 'failed')
@@ -59,9 +74,12 @@ SELECT d.job_id FROM ql3_home.deaths AS d JOIN ql3_queue.queue AS q ON q.name = 
    AND (SELECT true FROM ql3_queue.jobs WHERE name = q.name AND id = left(d.job_id, 36)::uuid) IS NULL;
 
 -- A retry of the job and a redrive of its dead letter would each run it. redrive() can select a letter from 12.35,
--- whose schema is 43. Older letters may not name their job.
+-- whose schema is 43. Older letters may not name their job. In an ordered queue, a redriven copy would be last.
 CREATE VIEW ql3_inline.retry_advice AS
-SELECT CASE WHEN letter.is_waiting AND (SELECT max(version::integer) FROM ql3_queue.version) >= 43
+SELECT CASE WHEN letter.is_waiting AND j.policy = 'key_strict_fifo'
+            THEN format('To retry it, delete its dead letter with boss.deleteJob(%s, "%s"), and call boss.retry(%s, "%s").',
+                        to_json(j.dead_letter), letter.id, to_json(j.name), j.id)
+            WHEN letter.is_waiting AND (SELECT max(version::integer) FROM ql3_queue.version) >= 43
             THEN format('To retry it, call boss.redrive(%s, { ids: ["%s"] }), which moves its dead letter back.',
                         to_json(j.dead_letter), letter.id)
             WHEN letter.is_waiting OR NOT to_jsonb(j) ? 'source_id'
@@ -79,3 +97,17 @@ SELECT CASE WHEN letter.is_waiting AND (SELECT max(version::integer) FROM ql3_qu
           ORDER BY created_on DESC LIMIT 1) AS letter ON true
   JOIN ql3_queue.jobs AS j ON j.name = substr(job_key, 38) AND j.id = left(job_key, 36)::uuid
  WHERE j.dead_letter <> j.name;
+
+-- These are the unique indexes of the queue policies.
+CREATE VIEW ql3_inline.retry_note AS
+SELECT CASE WHEN holder.id IS NULL
+            THEN 'Later jobs with its key wait until it is retried, or deleted with boss.deleteJob.'
+            ELSE format('Job %s now has its key, so pg-boss rejects a retry until that job has run.', holder.id) END
+  FROM unnest(ql3_given.ids()::text[]) AS job_key
+  JOIN ql3_queue.jobs AS j ON j.name = substr(job_key, 38) AND j.id = left(job_key, 36)::uuid
+  LEFT JOIN LATERAL (
+         SELECT id FROM ql3_queue.jobs
+          WHERE name = j.name AND policy = j.policy AND coalesce(singleton_key, '') = coalesce(j.singleton_key, '')
+            AND (policy = 'exclusive' AND state <= 'active' OR policy = 'stately' AND state = 'retry')
+          LIMIT 1) AS holder ON true
+ WHERE holder.id IS NOT NULL OR j.policy = 'key_strict_fifo';

@@ -67,6 +67,20 @@ Finding stranded_of(const presets::Queue& queue, const inspect::Waiting& waiting
   return stranded;
 }
 
+// Only a warning, because an application may hold these jobs back on purpose.
+Finding blocked_of(const std::string& kind, const inspect::WaitingGroup& group) {
+  const std::string text = fmt::format(
+      "{} cannot start after another job's failure; the oldest has waited {} for job {}",
+      oncall::counted(group.jobs, "due job"), duration_text(group.oldest_wait), group.name);
+  Finding blocked = warning("blocked", text,
+                            "once the cause is fixed, retry the failed job, unless its dead letter "
+                            "is handled instead")
+                        .of(kind);
+  blocked.id = group.name;
+  blocked.count = group.jobs;
+  return blocked;
+}
+
 // Whether a worker from before that time is still there, and so may have the earlier run.
 bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, double age) {
   const auto is_older_wrapper = [&](const Wrapper& each) { return each.is_live && each.age > age; };
@@ -105,11 +119,12 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
     found.emplace_back(stall_of(kind, waiting, group).of(kind, group.name)).count = group.jobs;
   }
   if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
+  if (waiting.blocked.jobs > 0) found.push_back(blocked_of(kind, waiting.blocked));
   if (!waiting.is_defined && waiting.limit > 0 && !oncall::only_fails_jobs(queue)) {
     found.push_back(
         warning("waiting_unchecked", "waiting jobs are not checked", due_option_fix(queue))
             .of(kind));
-  } else if (waiting.is_defined && waiting.stalled.empty()) {
+  } else if (waiting.is_defined && waiting.stalled.empty() && waiting.blocked.jobs == 0) {
     found.push_back({Severity::ok, "waiting", kind, {}, waiting_text(waiting.all)});
   }
   return found;

@@ -98,20 +98,35 @@ std::optional<bool> read_condition(QueueReader& reader, const presets::Queue& qu
   return holds.is_null() ? std::nullopt : std::optional(holds == true);
 }
 
-WaitingGroup read_stranded(QueueReader& reader, const presets::Queue& queue,
-                           const watch::ScriptValues& values) {
-  const std::string stranded = QueueReader::section(queue, "stranded");
-  if (stranded.empty() || !reader.has_table(queue, "deaths")) return {};
+// Counts the rows of a query for IDs and times, and names the oldest.
+WaitingGroup read_group(QueueReader& reader, const presets::Queue& queue, const std::string& query,
+                        const watch::ScriptValues& values = {}) {
   const nlohmann::json row =
       reader
           .rows(queue,
                 fmt::format("SELECT (array_agg(id ORDER BY since))[1] AS id, count(*) AS jobs,"
                             " {} AS wait FROM ({}) AS s (id, since)",
-                            seconds_since("min(since)"), stranded),
+                            seconds_since("min(since)"), query),
                 values)
           .at(0);
   return {text_of(row, "id"), number_of(row, "jobs").value_or(0),
           number_of(row, "wait").value_or(0)};
+}
+
+WaitingGroup read_stranded(QueueReader& reader, const presets::Queue& queue,
+                           const watch::ScriptValues& values) {
+  const std::string stranded = QueueReader::section(queue, "stranded");
+  if (stranded.empty() || !reader.has_table(queue, "deaths")) return {};
+  return read_group(reader, queue, stranded, values);
+}
+
+WaitingGroup read_blocked(QueueReader& reader, const presets::Queue& queue) {
+  const std::string blocked = QueueReader::section(queue, "blocked");
+  if (blocked.empty()) return {};
+  return read_group(reader, queue,
+                    fmt::format("SELECT min(failed_id), due FROM ({}) AS b (failed_id, id, due)"
+                                " WHERE due <= now() GROUP BY id, due",
+                                blocked));
 }
 
 void mark_busy_queues(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
@@ -132,6 +147,7 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   Waiting waiting;
   waiting.limit = max_wait.value_or(0);
   if (max_wait) waiting.stranded = read_stranded(reader, queue, values);
+  waiting.blocked = read_blocked(reader, queue);
   waiting.is_defined = has_waiting_rule(queue);
   if (!waiting.is_defined) return waiting;
 

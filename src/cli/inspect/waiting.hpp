@@ -34,6 +34,8 @@ struct Waiting {
   bool hides_pauses = false;
   // Requeued jobs that have not started again within the limit, although they do not wait in line.
   WaitingGroup stranded;
+  // Due jobs that cannot start because another has failed. The name is that of a failed job.
+  WaitingGroup blocked;
 };
 
 // Without `max_wait`, in seconds, it only counts. Throws StoreError.
