@@ -27,14 +27,17 @@ CALL visit('3 min', 'idle:1', 'unknown');
 TABLE shown;
 CALL visit('5 min', 'idle:1', 'unknown');
 TABLE shown;
+SELECT checked_at FROM ql3_jobs('handover');
 SELECT verdict, evidence, times FROM history WHERE kind = 'handover';
--- The host's verdict starts them again, and stays until they end.
+-- The host's verdict starts them again. It is out of date a minute after the first unanswered handover.
 CALL visit('0', 'busy:1', 'running');
 CALL visit('2 min', 'idle:1', 'unknown');
+TABLE shown;
 CALL visit('4 min', 'idle:1', 'unknown');
 TABLE shown;
 CALL visit('5 min', 'idle:1', 'unknown');
 TABLE shown;
+SELECT checked_at < now() - interval '10 min' FROM ql3_jobs('handover');
 -- The next attempt of the job starts afresh.
 UPDATE jobs SET run_id = 'second';
 CALL visit('1 min', 'idle:1', 'unknown');

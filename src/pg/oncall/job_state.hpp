@@ -17,7 +17,8 @@ struct job_check {
   std::string_view reason = "no supervisor has checked this job";
   std::optional<instant> at;
   bool fresh = false;
-  bool was_just_applied = false;  // its transition may have committed since the source was read
+  bool was_just_applied = false;               // its transition may have committed since the source was read
+  std::optional<instant> handed_over_at = {};  // if its host is overdue; a handover is no check
 
   bool needs_force() const noexcept { return result == job_state::alive || result == job_state::unchecked; }
 };
