@@ -81,6 +81,8 @@ struct Report {
 
   bool has_failure() const;
   std::vector<Finding> attention() const;
+  // The other findings that ql3 status shows.
+  std::vector<Finding> warnings() const;
   // "3 items need attention", or else what was checked.
   std::string headline() const;
 };

@@ -12,6 +12,28 @@
 
 namespace ql3::cli::findings {
 
+namespace {
+
+Json findings_json(const std::vector<Finding>& findings) {
+  Json all = Json::array();
+  for (const Finding& each : findings) {
+    all.push_back({{"kind", each.kind},
+                   {"state", each.status_name()},
+                   {"count", each.count},
+                   {"host", each.host},
+                   {"id", each.id},
+                   {"reason", each.text},
+                   {"reason_code", or_null(each.reason_code)},
+                   {"check", each.check},
+                   {"subject", each.subject},
+                   {"check_age_seconds", or_null(each.check_age)},
+                   {"silent_seconds", or_null(each.silent_for)}});
+  }
+  return all;
+}
+
+}  // namespace
+
 std::string with_fix(const std::string& cause, const std::string& fix) {
   constexpr std::size_t line_width_max = 100;
   if (fix.empty()) return cause;
@@ -65,11 +87,7 @@ void print_attention(const Report& report, const std::string& dsn) {
     fmt::print("{} of jobs: see ql3 top or ql3 status --json\n",
                oncall::counted(groups - groups_shown, "more group"));
   }
-  for (const Finding& each : condensed(report.findings)) {
-    // A queue that this login cannot read must not pass for a healthy one.
-    const bool is_hidden = each.is_advisory && each.check == "unreadable" && !each.kind.empty();
-    const bool is_warning = each.severity == Severity::warn && !each.is_advisory;
-    if (each.needs_attention() || !(is_hidden || is_warning)) continue;
+  for (const Finding& each : condensed(report.warnings())) {
     const std::string cause = fmt::format("warning: {}: {}", each.heading(), each.text);
     fmt::print("{}\n", with_fix(printable(cause), printable_command(each.full_fix(dsn))));
   }
@@ -130,20 +148,8 @@ void add_report(Json& json, const Report& report) {
     }
     json["jobs"].push_back(std::move(one));
   }
-  json["attention"] = Json::array();
-  for (const Finding& problem : report.attention()) {
-    json["attention"].push_back({{"kind", problem.kind},
-                                 {"state", problem.status_name()},
-                                 {"count", problem.count},
-                                 {"host", problem.host},
-                                 {"id", problem.id},
-                                 {"reason", problem.text},
-                                 {"reason_code", or_null(problem.reason_code)},
-                                 {"check", problem.check},
-                                 {"subject", problem.subject},
-                                 {"check_age_seconds", or_null(problem.check_age)},
-                                 {"silent_seconds", or_null(problem.silent_for)}});
-  }
+  json["attention"] = findings_json(report.attention());
+  json["warnings"] = findings_json(report.warnings());
   json["attention_capped"] = overview.is_partial;
   json["postponed"] = Json::array();
   for (const Finding& each : report.findings) {

@@ -23,7 +23,7 @@ inline Json or_null(std::optional<std::int64_t> number) { return number ? Json(*
 
 Json jobs_json(const std::vector<oncall::Job>& jobs);
 
-// Adds the keys "jobs", "attention" and "attention_capped".
+// Adds the keys "jobs", "attention", "warnings", "attention_capped" and "postponed".
 void add_report(Json& json, const Report& report);
 
 }  // namespace ql3::cli::findings

@@ -27,16 +27,17 @@ std::vector<OverdueChecks> read_overdue_checks(Connection& control) {
   return all;
 }
 
-Finding overdue_checks_finding(const OverdueChecks& overdue) {
+Finding overdue_checks_finding(const OverdueChecks& overdue, bool has_other_kinds) {
   const std::string text =
       fmt::format("{}: {} {} waited up to {} for a due check",
                   overdue.host ? "this host's supervisor is behind or not running"
                                : "the supervisors are behind",
                   oncall::counted(overdue.jobs, "job"), overdue.jobs == 1 ? "has" : "have",
                   oncall::duration_text(overdue.seconds));
-  const std::string fix =
-      fmt::format("run more supervisors{}, or use a probe that checks its batch concurrently",
-                  overdue.host ? " on that host" : "");
+  const std::string fix = fmt::format(
+      "run more supervisors{}, or use a probe that checks its batch concurrently{}",
+      overdue.host ? " on that host" : "",
+      has_other_kinds ? "; if another kind has a slow probe, give it separate supervisors" : "");
   Finding finding =
       warning("checks_overdue", text, fix).of(overdue.kind, overdue.host.value_or(""));
   finding.host = finding.subject;
@@ -53,7 +54,7 @@ std::vector<Finding> examine_overdue_checks(Connection& control, const oncall::O
     // An unreadable source has its own finding, and more supervisors would not help it.
     const auto counts = overview.kinds.find(each.kind);
     if (counts == overview.kinds.end() || counts->second.unreadable) continue;
-    found.push_back(overdue_checks_finding(each));
+    found.push_back(overdue_checks_finding(each, overview.kinds.size() > 1));
   }
   return found;
 }
