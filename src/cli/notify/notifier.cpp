@@ -73,6 +73,10 @@ void Notifier::observe() {
     database.finish(deadline);
     confirmed_.merge(database.confirmed());
   }
+  // Each list of postponed jobs replaces the last one.
+  std::erase_if(unsent_, [&](const auto& each) {
+    return each.second.state == "postponed" && !confirmed_.contains(each.first);
+  });
   for (const auto& [key, cause] : confirmed_) {
     if (!announced_.contains(key) && unsent_.size() < unsent_causes_max) unsent_[key] = cause;
   }

@@ -52,6 +52,11 @@ std::string describe_death_policy(const Queue& queue) {
         "\nAfter two or more deaths, its last attempt waits at least {} (--last-attempt-delay).",
         to_text(settings.last_attempt_delay));
   }
+  if (!settings.max_deaths && !settings.spare_deploys) {
+    text +=
+        "\nA deploy or a failed liveness probe uses up an attempt too; --spare-deploys prevents "
+        "that.";
+  }
   return text;
 }
 

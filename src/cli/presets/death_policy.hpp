@@ -10,7 +10,7 @@ namespace ql3::cli::presets {
 // Warns if the delay has no effect on this queue.
 void set_last_attempt_delay(Milliseconds delay, Queue& queue);
 
-// One or two lines for the setup's summary.
+// Up to three lines for the setup's summary.
 std::string describe_death_policy(const Queue& queue);
 
 }  // namespace ql3::cli::presets

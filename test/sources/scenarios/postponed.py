@@ -164,5 +164,24 @@ def setup_says_where_the_delay_applies(site):
     said = site.ql3("setup", "--yes", *site.source.watch_options, "--last-attempt-delay", "45min")
     site.same("has no effect" in said, site.kind not in START_COLUMNS, "only a queue that keeps its times gets the warning")
     site.same("--fail-when gets no spread" in said, site.kind == "tasks", "--fail-when gets its own")
+    site.same("liveness probe" in said, site.kind in ("pg_boss", "river", "oban", "graphile_worker"), "and so does a limit that counts shutdowns")
     site.ql3("setup", "--yes", "--kind", site.kind, "--max-deaths", "9")
     site.same(site.db.value(f"SELECT {site.own('last_attempt_delay')}()"), datetime.timedelta(minutes=45), "a later setup keeps the delay")
+
+
+@scenario(only("pg_boss", because="the message does not depend on the source"), no_watcher=True, extended=True)
+def late_webhook_is_current(site):
+    prepare(site)
+    receiver = Receiver()
+    receiver.status = 503
+    reporting = ("supervise",) if site.mode == "supervise" else ("watch", "--report-only")
+    site.start(PROGRAM, *reporting, "--recheck", "1s", QL3_NOTIFY=receiver.url)
+    for job, count in ("one", "1 job"), ("two", "2 jobs"):
+        site.add(job)
+        for nth in "first", "second":
+            site.hold(f"{nth}_{job}", job).kill()
+            site.await_state(job, "waiting")
+        until(lambda count=count: f"{count} of kind" in str(receiver.rejected), "a rejected message")
+    receiver.status = 200
+    events = until(lambda: receiver.events("started", "postponed"), "the webhook")
+    site.same([each["detail"].split()[0] for each in events], ["2"], "it has only the latest count")

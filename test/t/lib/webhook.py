@@ -12,7 +12,7 @@ class Receiver(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.messages, self.requests, self.status, self.open = [], 0, 200, threading.Event()
-        self.times, self.retry_after = [], None
+        self.times, self.retry_after, self.rejected = [], None, []
         self.open.set()
         self.url = f"http://127.0.0.1:{self.server_port}/{SECRET}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -30,6 +30,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.open.wait()
         if status == 200 and self.headers["Content-Type"] == "application/json":
             self.server.messages.append(body)
+        else:
+            self.server.rejected.append(body)
         self.send_response(status)
         if self.server.retry_after:
             self.send_header("Retry-After", self.server.retry_after)
