@@ -31,6 +31,14 @@ SELECT substring(s.prosrc FROM '"kind": ?"([a-z0-9_]+)"'),
    AND requeue.proname = (left(s.proname, -length('settings')) || 'requeue')::name
  ORDER BY 1)sql";
 
+// The view beside the function cannot be restored without ql3's schema.
+constexpr const char* unnamed_traces_query = R"(
+SELECT nspname, keeper FROM ({}) AS notes
+ WHERE note = '' AND NOT EXISTS (
+         SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
+          WHERE relname = 'ql3_watch_sources' AND n.nspname = notes.nspname)
+ ORDER BY 1)";
+
 // {1} selects the notes, and {2} is their new text.
 constexpr const char* change_notes_script = R"(
 DO $$
@@ -73,6 +81,15 @@ std::vector<LostOptions> find_lost_options(Connection& connection,
     if (!is_installed && !kind.empty()) lost.push_back({kind, std::string(rows.text(row, 1))});
   }
   return lost;
+}
+
+std::vector<UnnamedTrace> find_unnamed_traces(Connection& connection) {
+  const Result rows = query_pinned(connection, fmt::format(unnamed_traces_query, kind_notes_query));
+  std::vector<UnnamedTrace> traces;
+  traces.reserve(static_cast<std::size_t>(rows.rows()));
+  for (int row = 0; row < rows.rows(); ++row)
+    traces.push_back({std::string(rows.text(row, 0)), std::string(rows.text(row, 1))});
+  return traces;
 }
 
 void note_table_kind(Connection& connection, const presets::Queue& queue) {

@@ -24,6 +24,13 @@ struct LostOptions {
 std::vector<LostOptions> find_lost_options(Connection& connection,
                                            std::span<const presets::Queue> queues);
 
+// A schema that had a queue, in a copy that lacks even its kind.
+struct UnnamedTrace {
+  std::string schema;
+  std::string function;  // all that remains, as SQL
+};
+std::vector<UnnamedTrace> find_unnamed_traces(Connection& connection);
+
 // A table has no alias with its options. So this notes its kind in its own schema, which every dump
 // of the table's schema has.
 void note_table_kind(Connection& connection, const presets::Queue& queue);

@@ -1,5 +1,6 @@
 #include "cli/findings/installation.hpp"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -198,6 +199,22 @@ std::vector<Finding> examine_schemas(inspect::QueueReader& reader) {
     if (seen.insert(source.schema).second) schemas.check(source.schema, source.owner, {});
   }
   std::vector<Finding> found = schemas.findings();
+  for (const watch::UnnamedTrace& trace : watch::find_unnamed_traces(reader.connection())) {
+    // A library's queue has a finding of its own.
+    if (std::ranges::count(reader.queues(), trace.schema, &presets::Queue::schema) > 0) continue;
+    found.push_back(advisory(failure(
+        "setup_lost",
+        fmt::format(R"(schema "{}" had a queue whose setup is lost, as in a dump without ql3's )"
+                    "schemas",
+                    trace.schema),
+        fmt::format("run {}; or, if the queue is gone: DROP FUNCTION {};",
+                    printed_command("setup", "--table NAME OPTIONS"), trace.function))));
+  }
+  return found;
+}
+
+std::vector<Finding> examine_lost_options(inspect::QueueReader& reader) {
+  std::vector<Finding> found;
   const inspect::QueueSnapshot queues = reader.queues();
   for (const watch::LostOptions& lost :
        watch::find_lost_options(reader.connection(), {queues.begin(), queues.end()})) {

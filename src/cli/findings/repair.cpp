@@ -7,9 +7,11 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/control/ownership.hpp"
+#include "cli/control/registration.hpp"
 #include "cli/findings/setup.hpp"
 #include "cli/findings/table_options.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/registration.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "cli/remedy.hpp"
 #include "client/store_error.hpp"
@@ -123,6 +125,28 @@ std::optional<Finding> find_stale_options(inspect::QueueReader& reader, const pr
                             setup_command(kind, fmt::to_string(fmt::join(words, " "))));
 }
 
+constexpr const char* forced_policy_query = R"(
+SELECT c.oid::regclass FROM pg_class AS c JOIN pg_roles AS r ON r.oid = relowner
+ WHERE c.oid = {} AND relrowsecurity AND relforcerowsecurity AND NOT (rolsuper OR rolbypassrls))";
+
+// Only the extension reads a source through its policies.
+std::optional<Finding> find_forced_policy(Connection& connection, const presets::Queue& queue) {
+  const Result table =
+      watch::query_pinned(connection, fmt::format(forced_policy_query, queue.table_oid));
+  if (table.rows() == 0) return std::nullopt;
+  const auto is_of_wrappers = [&](const watch::SourceName& each) {
+    return each.kind == queue.settings.kind && each.by_wrappers();
+  };
+  if (presets::has_extension(connection) &&
+      std::ranges::none_of(watch::registered_sources(connection), is_of_wrappers))
+    return std::nullopt;
+  return damage_finding(
+      queue.settings.kind, {"row-level security applies to the table's owner, and could hide jobs"},
+      fmt::format(R"(if no application relies on those policies as role "{}", run: )"
+                  "ALTER TABLE {} NO FORCE ROW LEVEL SECURITY;",
+                  queue.owner, table.text(0, 0)));
+}
+
 }  // namespace
 
 std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
@@ -139,6 +163,7 @@ std::optional<Finding> find_repair_obstacle(inspect::QueueReader& reader,
         fmt::format("{}; or, if the queue is gone, run {}", renamed,
                     printed_command("detach", kind)));
   }
+  if (auto policy = find_forced_policy(reader.connection(), queue)) return policy;
   if (!queue.settings.table) return std::nullopt;
   std::optional<Finding> stale = find_stale_options(reader, queue, *queue.settings.table);
   if (stale && stale->severity == Severity::fail) return stale;
