@@ -11,6 +11,9 @@
 #include "cli/command.hpp"
 #include "cli/control/other_tools.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/log.hpp"
+#include "cli/oncall/postponed.hpp"
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/findings/statements.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/presets/attach_options.hpp"
@@ -111,11 +114,22 @@ void detach_own_source(const DatabaseOptions& database, presets::DetachRequest r
   }
 }
 
+void warn_of_postponed_jobs(const DatabaseOptions& database, const std::string& kind) {
+  oncall::QueueFacts facts(connection_to(database));
+  facts.read_queue(kind, [](inspect::QueueReader& reader, const presets::Queue& queue) {
+    const std::vector<oncall::PostponedJob> jobs = oncall::read_postponed(reader, queue);
+    if (jobs.empty()) return;
+    log::warn("the postponed jobs keep their start times, of which the last is {}",
+              jobs.back().start_text());
+  });
+}
+
 int detach(DetachOptions options) {
   presets::DetachRequest& request = options.request;
   // A queue's name may have "-", its kind has "_".
   std::replace(request.kind.begin(), request.kind.end(), '-', '_');
   only_said(request.dry_run, fmt::format("detach the source of kind {}", request.kind));
+  warn_of_postponed_jobs(options.database, request.kind);
   const bool was_preset = presets::detach_preset(options.database, request);
   if (request.dry_run) return done;
   if (!was_preset) detach_own_source(options.database, request);

@@ -1,8 +1,6 @@
 // The jobs whose last attempt ql3 has postponed. They wait in their queue, so no source lists them.
 #pragma once
 
-#include <map>
-
 #include "cli/inspect/reader.hpp"
 #include "cli/oncall/job_store.hpp"
 
@@ -25,11 +23,12 @@ struct PostponedJob {
 // Those that start last, in the order of their starts. Throws StoreError.
 std::vector<PostponedJob> read_postponed(inspect::QueueReader& reader, const presets::Queue& queue);
 
-// Those with these IDs. As in QueueFacts, a queue that cannot be read has none. `facts` may be
-// null.
-std::map<std::string, PostponedJob> find_postponed(QueueFacts* facts, const std::string& kind,
-                                                   std::span<const std::string> ids);
-// The same for one job of the command's database.
+// The jobs that have not died since ql3 postponed their last attempt or gave them up, and whose
+// last death was within an hour. As in QueueFacts, a queue that cannot be read has none. `facts`
+// may be null.
+std::set<std::string> find_ended_loops(QueueFacts* facts, const std::string& kind);
+
+// For a job of the command's database.
 std::optional<PostponedJob> find_postponed(const std::string& kind, const std::string& id);
 
 Suggestion start_suggestion(const std::string& kind);

@@ -9,7 +9,7 @@ import truth
 from suite import PROGRAM, needs_slots, only, scenario, until
 from webhook import Receiver
 
-from scenarios import spread, upgrade
+from scenarios import retries, spread, upgrade
 
 START_COLUMNS = {kind: column for kind, (column, _) in spread.STARTS.items()} | {"delayed_job": "run_at"}
 # A library adds its own backoff, and a slow machine its pauses.
@@ -99,6 +99,8 @@ def command_starts_only_postponed_jobs(site):
     site.ok(set(minutes) <= set(MINUTES) and max(minutes) - min(minutes) > 5, "the starts lie 30 to 40 minutes ahead", str(minutes))
     column = START_COLUMNS[site.kind]
     site.sql(f"UPDATE {site.source.table} SET {column} = {column} + interval '1 day' WHERE id = %(id)s", id=ids["rescheduled"])
+    if site.kind == "pg_boss":
+        retries.RETRIES["pg_boss"][1](site, f'boss.cancel("job", "{ids["a"]}"); await boss.resume("job", "{ids["a"]}")')
     before = {job: start_of(site, job) for job in jobs}
     site.same(results(site, "--dry-run"), {ids[job]: "eligible" for job in jobs[:4]}, "a rescheduled job is no longer postponed")
     site.same(results(site, "--yes", ids["rescheduled"], ids["kept"], "no' such", codes=(1,)),
@@ -133,6 +135,18 @@ def postponed_job_fails_no_check(site):
     site.await_state("job", "waiting")
     site.ok(170 < minutes_left(site, "job") <= 180, "the option sets the delay")
     site.ok(until(lambda: site.json("doctor", codes=None)["ok"] and not site.json("status")["attention"], "quiet checks"), "it is not reported as a crash loop")
+    site.has(site.ql3("detach", site.kind, "--dry-run"), "postponed jobs keep their start times", "a detach would warn")
+    results(site, "--yes")
+    last = site.hold("fourth", "job")
+    site.ok("crash_loop" not in str(site.json("status")["attention"]), "nor is its last attempt, after the printed command")
+    last.kill()
+    site.await_state("job", "failed")
+    if site.kind in retries.RETRIES:
+        pattern, run = retries.RETRIES[site.kind]
+        run(site, re.search(pattern, site.ql3("explain", site.kind, site.ids["job"]))[1])
+        site.hold("fifth", "job")
+        site.ok("crash_loop" not in str(site.json("status")["attention"]), "or its advised retry")
+        del site.ids["job"]  # the comparison with the truth would take its retry for a requeue
 
 
 @scenario(only("delayed_job", "delayed_job_no_trigger", because="no other library can write local times"), no_watcher=True)
