@@ -251,10 +251,10 @@ TEST(SetupFindings, WhatCannotBeSeenIsReportedOnce) {
 TEST(SetupFindings, CustomSourceIsProtectedOnlyByAVerifyingProbe) {
   Supervision supervision;
   supervision.verdicts.resize(2);
-  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, false)),
+  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, nullptr, false)),
             CheckNames{"warn custom_source"});
   for (WorkerVerdict& verdict : supervision.verdicts) verdict.is_verified = true;
-  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, false)),
+  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, nullptr, false)),
             (CheckNames{"warn custom_source", "ok protected_by_probe"}));
 }
 

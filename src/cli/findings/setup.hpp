@@ -35,6 +35,7 @@ std::vector<Finding> examine_recovery(const std::string& kind, const oncall::Kin
                                       const Supervision& supervision, RecoveryFacts facts);
 
 std::vector<Finding> examine_custom_source(const std::string& kind, const Supervision& supervision,
+                                           const oncall::KindCounts* counts,
                                            bool needs_waiting_jobs);
 
 std::vector<Finding> examine_notifier(const std::map<std::string, Supervision>& supervision,
