@@ -118,6 +118,10 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 				return
 			}
 			if err == nil && answer != "asserted" {
+				if answer != "recorded" && (outcome == "succeeded" || outcome == "failed") {
+					slog.WarnContext(ctx, "ql3: the database has another record of this attempt",
+						"request", a.UID, "item", a.Item, "outcome", outcome, "record", answer)
+				}
 				stored <- nil
 				return
 			}
