@@ -85,29 +85,34 @@ SELECT CASE WHEN letter.is_waiting AND j.policy = 'key_strict_fifo'
             WHEN letter.is_waiting OR NOT to_jsonb(j) ? 'source_id'
             THEN format('To retry it, redrive its dead letter if that is still in the queue %s: send its data again, and delete it.',
                         to_json(j.dead_letter))
+            WHEN letter.has_failed
+            THEN format('Its dead letter %s in the queue %s has failed too, as after a rejected redrive. Its output has the cause.',
+                        letter.id, to_json(j.dead_letter))
             ELSE format('Its dead letter no longer waits in the queue %s, so it may have been redriven or handled.',
                         to_json(j.dead_letter)) END
        || ' ql3 cannot see a copy that was sent again, so check that none has run.'
   FROM (SELECT NULL::uuid AS source_id, NULL::text AS source_name) AS in_older_releases
  CROSS JOIN unnest(ql3_given.ids()::text[]) AS job_key
   LEFT JOIN LATERAL (
-         SELECT id, state < 'active' AS is_waiting FROM ql3_queue.jobs
+         SELECT id, state < 'active' AS is_waiting, state = 'failed' AS has_failed FROM ql3_queue.jobs
           WHERE name = (SELECT dead_letter FROM ql3_queue.jobs WHERE name = substr(job_key, 38) AND id = left(job_key, 36)::uuid)
             AND source_id::text = left(job_key, 36) AND source_name = substr(job_key, 38)
           ORDER BY created_on DESC LIMIT 1) AS letter ON true
   JOIN ql3_queue.jobs AS j ON j.name = substr(job_key, 38) AND j.id = left(job_key, 36)::uuid
  WHERE j.dead_letter <> j.name;
 
--- These are the unique indexes of the queue policies.
+-- These are the unique indexes of the queue policies. A redrive creates a new job.
 CREATE VIEW ql3_inline.retry_note AS
 SELECT CASE WHEN holder.id IS NULL
             THEN 'Later jobs with its key wait until it is retried, or deleted with boss.deleteJob.'
-            ELSE format('Job %s now has its key, so pg-boss rejects a retry until that job has run.', holder.id) END
+            ELSE format('Job %s now has its key. Wait until that job has run, or pg-boss rejects this one.', holder.id) END
   FROM unnest(ql3_given.ids()::text[]) AS job_key
   JOIN ql3_queue.jobs AS j ON j.name = substr(job_key, 38) AND j.id = left(job_key, 36)::uuid
   LEFT JOIN LATERAL (
          SELECT id FROM ql3_queue.jobs
           WHERE name = j.name AND policy = j.policy AND coalesce(singleton_key, '') = coalesce(j.singleton_key, '')
-            AND (policy = 'exclusive' AND state <= 'active' OR policy = 'stately' AND state = 'retry')
+            AND (policy = 'exclusive' AND state <= 'active'
+                 OR CASE WHEN j.dead_letter <> j.name THEN policy IN ('short', 'stately') AND state = 'created'
+                         ELSE policy = 'stately' AND state = 'retry' END)
           LIMIT 1) AS holder ON true
  WHERE holder.id IS NOT NULL OR j.policy = 'key_strict_fifo';

@@ -124,3 +124,14 @@ def dead_letter_of_an_ordered_job(site):
               "the job keeps its place, and has no copy")
     site.same(blocked(site), [], "and its key is free")
     del site.ids["bad"]
+
+
+@scenario(only("pg_boss", because="it needs pg-boss's policies"), no_watcher=True, extended=True)
+def rejected_redrive(site):
+    pattern, call = RETRIES["pg_boss"]
+    call(site, 'boss.createQueue("dead")')
+    later = give_up_with_policy(site, "short", "dead")
+    advice = site.ql3("explain", site.kind, site.ids["bad"])
+    site.has(advice, later, "the advice names the job that would make a redrive fail")
+    call(site, re.search(pattern, advice)[1])
+    site.has(site.ql3("explain", site.kind, site.ids["bad"]), "has failed too", "a rejected redrive is not called handled")
