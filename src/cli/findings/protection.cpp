@@ -74,7 +74,8 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   if (wrapper.is_outlived) {
     return warning("wrapper_locked_out",
                    "its wrapper cannot connect while the worker can, so " + harm,
-                   "see the cause in its log; if passwords rotate, add passfile=FILE to QL3_DSN");
+                   "see the cause in its log; after a switchover, end its session on the old "
+                   "server; if passwords rotate, add passfile=FILE to QL3_DSN");
   }
   if (!wrapper.is_live) return std::nullopt;
   if (wrapper.refusal == "login") {

@@ -1,6 +1,8 @@
 // The jobs whose last attempt ql3 has postponed. They wait in their queue, so no source lists them.
 #pragma once
 
+#include <set>
+
 #include "cli/inspect/reader.hpp"
 #include "cli/oncall/job_store.hpp"
 
