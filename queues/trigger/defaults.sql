@@ -12,6 +12,23 @@ CREATE OR REPLACE FUNCTION ql3_home.is_serializable() RETURNS boolean LANGUAGE s
 SELECT pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable'
 $$;
 
+-- A tenant's schema that was cloned with pg_dump has ql3's triggers too, and its jobs have the same IDs. Their
+-- workers must not be recorded for this queue's jobs. A partition may be in another schema.
+CREATE OR REPLACE FUNCTION ql3_home.is_other_table(written oid) RETURNS boolean
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  jobs constant regclass := to_regclass('ql3_queue.jobs');
+BEGIN
+  RETURN (coalesce(pg_partition_root(written), written) <> coalesce(pg_partition_root(jobs), jobs)) IS TRUE;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.table_schema() RETURNS name
+LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$ SELECT ql3_given.schema() $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.is_clone(its_schema name, written oid) RETURNS boolean LANGUAGE sql STABLE AS $$
+SELECT its_schema OPERATOR(pg_catalog.<>) ql3_home.table_schema() AND ql3_home.is_other_table(written)
+$$;
+
 -- Supavisor puts its own name before the tag.
 CREATE OR REPLACE FUNCTION ql3_home.has_tag() RETURNS boolean LANGUAGE sql STABLE AS $$
 SELECT pg_catalog.current_setting('application_name') OPERATOR(pg_catalog.~~) '%ql3:%'

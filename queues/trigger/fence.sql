@@ -211,7 +211,7 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_home.fence() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
-  IF ql3_home.may_be_fenced() THEN
+  IF ql3_home.may_be_fenced() AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_RELID) THEN
     PERFORM ql3_home.check_fence(TG_OP, OLD, NEW);
   END IF;
   RETURN NULL;

@@ -1,0 +1,43 @@
+"""A tenant's schema that was cloned with pg_dump has the triggers of the original."""
+
+import re
+
+from suite import needs_trigger, scenario
+
+# It turns the copy of a running job into a waiting one, so that the reverse change is a take.
+UNTAKEN = {"procrastinate": "status = 'todo'", "pg_boss": "state = 'created'", "river": "state = 'available'", "oban": "state = 'available'"}
+
+
+def clone(site):
+    """Returns the name of the cloned job table."""
+    [(schema, table)] = site.db.rows("SELECT relnamespace::regnamespace::text, relname FROM pg_class WHERE oid = %s::regclass", site.source.table)
+    script = site.folder / "clone.sql"
+    site.execute(f"{site.server.programs}/pg_dump", "--schema", schema, "--file", script)
+    script.write_text("CREATE SCHEMA acme;\n" + re.sub(rf"\b{schema}\.", "acme.", script.read_text()))
+    site.execute(f"{site.server.programs}/psql", "-Xq", "--file", script)
+    return f"acme.{table}"
+
+
+@scenario(needs_trigger, no_watcher=True, ci=("procrastinate",))
+def clone_changes_no_record(site):
+    site.supervise()
+    site.hold("survivor", "kept")
+    victim = site.hold("victim", "lost")
+    table, before = clone(site), site.listed("kept", "incarnation")
+    tenant = site.connect(application_name=site.incarnation(victim, "left(id, 20)"))
+    tenant.rows("SET search_path = acme")
+    change = UNTAKEN.get(site.kind, "")
+    column = change.partition(" ")[0] or site.db.value("SELECT attname FROM pg_attribute WHERE attrelid = %s::regclass AND attnum = 2", table)
+    running = tenant.value(f"SELECT {column}::text FROM {table} WHERE id::text = %s", site.ids["kept"]) if change else None
+    take = f"UPDATE {table} SET {change}; UPDATE {table} SET {column} = '{running}'" if change else f"UPDATE {table} SET {column} = {column}"
+    for statement in take, f"DELETE FROM {table}", f"TRUNCATE {table} CASCADE":
+        tenant.rows(statement)
+        site.same(site.listed("kept", "incarnation"), before, f"the job keeps its worker after the clone's {statement.split()[0]}")
+    tenant.connection.close()
+
+    site.ql3("setup", "--yes", "--schema", "acme", "--kind", "acme", *site.source.attach_options)
+    site.ql3("detach", "acme")
+    site.db.rows("DROP SCHEMA acme CASCADE")
+    victim.kill()
+    site.await_state("lost", "waiting")
+    site.same(site.state("kept"), "running", "the clone can be set up, and only the dead worker's job is requeued")
