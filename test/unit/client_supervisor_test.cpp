@@ -495,6 +495,15 @@ TEST_F(Supervisor, AProviderThatIsSilentHoldsUpTheOtherKindsForThreeProbesOnly) 
   EXPECT_EQ(report.targets[8].end, TargetEnd::concluded);
 }
 
+TEST_F(Supervisor, ChecksThatKeepTimingOutDoNotStarveTheirBatch) {
+  const Ticker ticker(clock);
+  claims.page = {make_claimed("job", "a", 2), make_claimed("job", "b", 1),
+                 make_claimed("job", "c", 1), make_claimed("job", "d")};
+  probe(until_stopped);
+  pass();
+  EXPECT_EQ(claims.calls("give_back").at(0).ids, std::vector<std::string>{"a"});
+}
+
 TEST_F(Supervisor, AProbeThatIgnoresItsCancellationIsLeftBehindOnce) {
   const Ticker ticker(clock);
   fill(3);

@@ -1,6 +1,7 @@
 #include "client/pass/pass.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include <fmt/format.h>
@@ -35,6 +36,16 @@ bool is_representable_in_json(const Target& target) {
   };
   return input::is_valid_utf8(target.id) && is_valid(target.run_id) && is_valid(target.status) &&
          is_valid(target.source);
+}
+
+// The checks of an unreachable provider's jobs time out. If those jobs led every batch, the others
+// would always be released unchecked (promise 6).
+std::vector<std::size_t> fewest_failures_first(const Page& page) {
+  std::vector<std::size_t> order(page.targets.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::sort(order, {},
+                    [&](std::size_t at) { return std::pair(page.targets[at].failure_count, at); });
+  return order;
 }
 
 }  // namespace
@@ -87,7 +98,7 @@ bool Pass::may_begin(std::size_t at) const {
 void Pass::judge(const std::string& kind) {
   Group group{kind, {}, {}};
   std::vector<Target> targets;
-  for (std::size_t at = 0; at < reports_.size(); ++at) {
+  for (const std::size_t at : fewest_failures_first(page_)) {
     if (reports_[at].kind != kind || !may_begin(at)) continue;
     Target& target = page_.targets[at].target;
     const auto known = kind == dispatch_kind ? decide_unprobed(target) : std::nullopt;
