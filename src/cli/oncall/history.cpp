@@ -117,7 +117,8 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
     const FailureState state = read_failure_state(store.kind(), id);
     if (state.was_withdrawn && state.has_ended) {
       return fmt::format(
-          "Job {} was not requeued, because the application had replaced, removed or aborted it. "
+          "Job {} was not requeued, because the application had removed or aborted it, or had "
+          "enqueued another job with its unique key. "
           "It ended {}.",
           id, last->text());
     }
