@@ -182,8 +182,11 @@ def permit_once(walk):
 
 
 def permit_once_unasked(walk):
-    _, change, _ = walk.find(DISPATCHES, permitted)
-    change.row["permit_digest"] = "\\x00"
+    """Every permit is changed, because the trace does not know the IDs of each caller."""
+    walk.find(DISPATCHES, permitted)
+    for _, change, old in walk.steps:
+        if change.table == DISPATCHES and change.act != "DELETE" and permitted(change.row, old or {}):
+            change.row["permit_digest"] = "\\x00"
 
 
 def only_unsent_frees(walk):
