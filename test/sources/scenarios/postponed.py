@@ -189,7 +189,9 @@ def late_webhook_is_current(site):
     receiver = Receiver()
     receiver.status = 503
     reporting = ("supervise",) if site.mode == "supervise" else ("watch", "--report-only")
-    site.start(PROGRAM, *reporting, "--recheck", "1s", QL3_NOTIFY=receiver.url)
+    reporter = site.start(PROGRAM, *reporting, "--recheck", "1s", QL3_NOTIFY=receiver.url)
+    if site.mode == "supervise":
+        site.outcome.supervisors.append(reporter)  # It also recovers some of the jobs.
     for job, count in ("one", "1 job"), ("two", "2 jobs"):
         site.add(job)
         for nth in "first", "second":

@@ -83,12 +83,16 @@ def schema_is_dropped(site):
     site.db.rows(drop)
     if site.kind == "tasks":
         site.has(site.ql3("setup", "--yes", codes=(1,)), "is damaged", "a setup that lacks the table's options fails")
+    # A library's alias function keeps its options. A preset of --table has none.
+    remedy = ("--kind", site.kind, "--preset", site.source.preset) if site.source.is_table and site.kind != "tasks" else ()
+    if remedy:
+        site.has(site.ql3("setup", "--yes", codes=(3,)), " ".join(remedy), "a setup that lacks the preset's options asks for them")
     reports = site.db.value("SELECT oid::regclass::text FROM pg_class WHERE relname = 'ql3_watch_reports'")
     site.db.rows(f"INSERT INTO {reports} VALUES (%s, 'w', now() + '1 hour', false, NULL, NULL, 0)", site.kind)
-    site.set_up()
+    site.set_up(*remedy)
     site.ok(not by_wrappers(site), "a repair leaves the queue to a watcher that reports")
     site.db.rows(f"{drop}; TRUNCATE {reports}")
-    site.set_up()
+    site.set_up(*remedy)
     site.stand_by()
     site.hold("victim", "lost").kill()
     site.await_state("lost", "waiting")
