@@ -48,6 +48,8 @@ def retry_ends_the_finding(site):
     site.same(list(failures(site)), [left], "a job that runs again is not listed")
     site.finish("retried")
     site.same(list(failures(site)), [left], "nor once it has finished")
+    if site.source.is_table and site.source.has_trigger:
+        site.db.rows(f"CREATE OR REPLACE FUNCTION {site.own('spared_records')}() RETURNS integer LANGUAGE sql AS 'SELECT 0'")
     if site.kind == "tasks":
         site.db.rows(f"SELECT {site.own('prune_batch')}(true, false)")
         site.sql("DELETE FROM tasks WHERE id = %(id)s", id=retried)
