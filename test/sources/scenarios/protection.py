@@ -82,7 +82,7 @@ def schema_is_dropped(site):
     drop = f"DROP SCHEMA ql3_queue_{site.kind} CASCADE"
     site.db.rows(drop)
     if site.kind == "tasks":
-        site.has(site.ql3("setup", "--yes", codes=(1,)), "is damaged", "a setup that lacks the table's options fails")
+        site.has(site.ql3("setup", "--yes", codes=(1,)), "--kind tasks --table", "a setup that lacks the table's options fails")
     # A library's alias function keeps its options. A preset of --table has none.
     remedy = ("--kind", site.kind, "--preset", site.source.preset) if site.source.is_table and site.kind != "tasks" else ()
     if remedy:
