@@ -82,7 +82,9 @@ def recovery_locks_no_other_record(world):
     live = start(world).take(2)
     Host.exit(start(world).take(1))
     live.write("UPDATE jobs SET status = 'queued' WHERE id = 2")
-    with world.transaction(f"SELECT {HOME}_incarnation_recover(%s)", live.tag):
+    [(original,)] = world.rows(f"SELECT pg_get_functiondef('{HOME}_spared_records'::regproc)")
+    spare_none = f"CREATE OR REPLACE FUNCTION {HOME}_spared_records() RETURNS integer LANGUAGE sql AS 'SELECT 0'"
+    with changed(world, spare_none, original), world.transaction(f"SELECT {HOME}_incarnation_recover(%s)", live.tag):
         live.take(2)
     assert (world.status(1), world.state(2)) == ("queued", "running"), "a take during the recovery is recorded"
 
