@@ -169,6 +169,39 @@ def smaller_batch_follows_a_timeout(world):
     assert not running(world), "all jobs come back"
 
 
+@case(*ALONE)
+def timeout_of_one_job_is_an_error(world):
+    live = start(world)
+    Host.exit(start(world).take(1))
+    with with_trigger(world, f"INSERT ON {HISTORY}", "RAISE query_canceled"):
+        refusal = refusal_of(world, None, f"SELECT {HOME}_incarnation_recover(%s)", live.tag)
+    assert (refusal, world.status(1)) == ("57014", "running"), "the wrapper learns of it, because no batch is smaller"
+    live.check()
+    assert world.status(1) == "queued", "the next check recovers the job"
+
+
+@case(*ALONE)
+def slow_failure_ends_the_retries(world):
+    live = start(world)
+    victim = take_many(start(world), 1, 5)
+    world.rows(f"INSERT INTO {HOME}_recovery_tries SELECT generate_series(1, 5), 1, now() - interval '1 min'")
+    Host.exit(victim)
+    # The failed requeue would roll back a step of the virtual clock, so the time passes before it.
+    slow_call = f"SET LOCAL sim.slept = '3 s'; SELECT {HOME}_incarnation_recover(%s) ->> 'next'"
+    with with_trigger(world, "UPDATE ON jobs", "RAISE 'no'"):
+        assert any(world.rows(slow_call, live.tag) == [("done",)] for _ in range(30)), "the check ends"
+    assert world.rows(f"SELECT count(*) FROM {HOME}_recovery_tries WHERE tries > 1") == [(1,)], "a check tries only one of the jobs"
+    world.wait(60, lambda: not running(world))
+    assert not running(world), "all come back once the cause has ended"
+
+
+@case(*ALONE, variants=((9, "9", None), (3 << 8, None, "3")))
+def evidence_says_how_the_worker_ended(world, wait_status, *wanted):
+    start(world).take(1).exit(wait_status)
+    found = world.rows(f"SELECT evidence ->> 'signal', evidence ->> 'exit_status' FROM {HISTORY} ORDER BY entry DESC LIMIT 1")
+    assert found == [wanted], f"either a signal or an exit status, not {found}"
+
+
 @case(*LIMITED, variants=((f"DELETE ON {HOME}_attempts", False), (f"INSERT ON {HOME}_stops", True)))
 def slow_upkeep_undoes_nothing(world, event, is_reported):
     with with_trigger(world, event, "RAISE query_canceled"):

@@ -430,6 +430,20 @@ def fence_of_1_4_0(site):
     site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the job does not block the worker's fetches")
 
 
+@scenario(needs_trigger, in_one_mode, ci=["river"], extended=True)
+def second_requeue_replaces_an_old_fence(site):
+    site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
+    worker = late_worker(site)
+    install(site)
+    site.admin.rows(f"BEGIN; LOCK TABLE {site.own('fences')}")  # so that the take cannot delete the fence
+    worker.take("job")
+    site.admin.rows("COMMIT")
+    requeue(site, "job")
+    site.add("next")
+    site.same([outcome(worker.finish, "job"), outcome(worker.take, "next")], [FENCED, FENCED], "the worker takes no further job")
+    site.same([site.state(job) for job in OTHERS], ["running"] * len(OTHERS), "and keeps its others")
+
+
 @scenario(needs_trigger, in_one_mode)
 def healthy_worker_reads_no_fence(site):
     def reads(job):

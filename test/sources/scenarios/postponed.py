@@ -159,6 +159,16 @@ def local_times_are_not_postponed(site):
     site.same([site.starts("job"), site.starts("kept")], [["first", "second", "third"], ["survivor"]], "it runs again")
 
 
+@scenario(only("pgqueuer", "delayed_job", because="--requeue applies only to a table"), ci=["pgqueuer"], no_watcher=True)
+def later_time_of_the_user_stands(site):
+    release = "status = 'queued', queue_manager_id = NULL" if site.kind == "pgqueuer" else "locked_at = NULL, locked_by = NULL"
+    column = START_COLUMNS[site.kind]
+    prepare(site, *spread.LIMIT, "--requeue", f"{release}, {column} = {column} + (ql3_deaths - 1) * interval '1 day'")
+    die_twice(site, "job")
+    site.same([listed(site), results(site, "--yes", codes=(0, 1))], [set(), {}], "the job does not count as postponed")
+    site.same([minutes_left(site, "job") > 23 * 60, site.starts("kept")], [True, ["survivor"]], "so the command leaves its time")
+
+
 @scenario(postpones, upgrade.is_preset_of_wrappers, ci=["pgqueuer"], no_watcher=True)
 def older_preset_keeps_its_times(site):
     program = upgrade.program_with_preset_of("92c2d549", site)
