@@ -1,10 +1,11 @@
 """A job that ql3 has failed is reported until it is retried."""
 
+import concurrent.futures
 import datetime
 import signal
 
 from release import build_cli
-from suite import needs_failed_state, only, scenario, send
+from suite import needs_failed_state, only, scenario, send, until
 
 RETRIES = {
     "graphile_worker": "SELECT graphile_worker.reschedule_jobs(ARRAY[%(id)s::bigint], attempts := 0, run_at := now())",
@@ -89,6 +90,26 @@ def new_condition_revives_no_failure(site):
     site.finish("retried")
     site.ql3("setup", "--yes", "--kind", site.kind, "--running", "status IN ('running', 'starting')")
     site.same(list(failures(site)), [left], "a change of --running keeps the failed job, and lists none that was retried")
+    del site.ids["retried"]
+
+
+@scenario(only("tasks_no_trigger", because="elsewhere, no pruning deletes the evidence of a retry"), ci=["tasks_no_trigger"])
+def pruning_during_a_report_revives_no_failure(site):
+    left, retried = give_up(site, "left", "retried")
+    site.hold("heir", "kept")
+    # An attempt that was too short for any check to see.
+    site.sql("""UPDATE tasks SET status = 'done', locked_by = (SELECT locked_by FROM tasks WHERE name = 'kept'), locked_at = now()
+                 WHERE id = %(id)s""", id=retried)
+    definition = site.db.value("SELECT pg_get_functiondef(%s::regprocedure)", site.own("job_rows(boolean, text[])"))
+    gate = "WHILE current_query() ~ 'next_worker IS NULL' AND NOT pg_try_advisory_xact_lock(1) LOOP PERFORM pg_sleep(0.05); END LOOP"
+    site.db.rows(definition.replace("BEGIN", f"BEGIN {gate};", 1))
+    site.db.rows("SELECT pg_advisory_lock(1)")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        listed = pool.submit(failures, site)
+        until(lambda: site.admin.rows("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()"), "doctor's read")
+        site.db.rows(f"SELECT {site.own('prune_batch')}(true, false)")
+        site.db.rows("SELECT pg_advisory_unlock(1)")
+        site.same(list(listed.result()), [left], "the retried job is not listed")
     del site.ids["retried"]
 
 
