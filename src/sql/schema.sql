@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 349e35eca769246a
+-- Scripts: 72bce3857f27f72f
 
 CREATE SCHEMA ql3;
 
