@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
-#include "cli/control/kind_names.hpp"
+#include "cli/queue_db/kind_names.hpp"
 #include "cli/database_in_use.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/hint.hpp"

@@ -9,7 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/command.hpp"
-#include "cli/control/other_tools.hpp"
+#include "cli/queue_db/other_tools.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/postponed.hpp"

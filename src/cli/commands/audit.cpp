@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
-#include "cli/control/registration.hpp"
-#include "cli/control/routing.hpp"
-#include "cli/control/script.hpp"
+#include "cli/queue_db/registration.hpp"
+#include "cli/routing/routing.hpp"
+#include "cli/queue_db/script.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/registration.hpp"

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
-#include "cli/compat/import_file.hpp"
+#include "cli/commands/import_file.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/output.hpp"
 #include "client/base/text.hpp"

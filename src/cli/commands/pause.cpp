@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
-#include "cli/control/routing.hpp"
+#include "cli/routing/routing.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 
 namespace ql3::cli {
 

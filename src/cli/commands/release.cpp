@@ -17,7 +17,7 @@
 #include "cli/options/choice.hpp"
 #include "cli/log.hpp"
 #include "cli/output.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {

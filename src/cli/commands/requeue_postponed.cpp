@@ -10,7 +10,7 @@
 #include "cli/oncall/postponed.hpp"
 #include "cli/options/database.hpp"
 #include "cli/output.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 #include "core/limits.hpp"
 #include "core/names.hpp"

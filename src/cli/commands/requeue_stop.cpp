@@ -11,7 +11,7 @@
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
 #include "cli/output.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 #include "client/clock.hpp"
 #include "client/store_error.hpp"
 

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/command.hpp"
-#include "cli/control/routing.hpp"
+#include "cli/routing/routing.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/output.hpp"
 #include "client/connection.hpp"

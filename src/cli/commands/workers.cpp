@@ -11,7 +11,7 @@
 #include "cli/findings/output.hpp"
 #include "cli/oncall/workers.hpp"
 #include "cli/output.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 
 namespace ql3::cli {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/findings/finding.hpp"
-#include "cli/inspect/waiting.hpp"
+#include "cli/oncall/inspect/waiting.hpp"
 
 namespace ql3::cli::findings {
 

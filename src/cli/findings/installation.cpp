@@ -8,8 +8,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/control/lost_options.hpp"
-#include "cli/control/registration.hpp"
+#include "cli/queue_db/lost_options.hpp"
+#include "cli/queue_db/registration.hpp"
 #include "cli/findings/statements.hpp"
 #include "cli/presets/placement.hpp"
 #include "cli/presets/quoting.hpp"

@@ -1,7 +1,7 @@
 #include "cli/findings/job_source.hpp"
 
 #include "cli/oncall/job_details.hpp"
-#include "cli/stores/extension_store.hpp"
+#include "cli/oncall/stores/extension_store.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::findings {

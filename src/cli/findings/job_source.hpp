@@ -4,7 +4,7 @@
 #include "cli/findings/supervision.hpp"
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/table_jobs.hpp"
-#include "cli/stores/shared_store.hpp"
+#include "cli/oncall/stores/shared_store.hpp"
 
 namespace ql3::cli::findings {
 

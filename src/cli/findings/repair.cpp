@@ -6,8 +6,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/control/ownership.hpp"
-#include "cli/control/registration.hpp"
+#include "cli/queue_db/ownership.hpp"
+#include "cli/queue_db/registration.hpp"
 #include "cli/findings/setup.hpp"
 #include "cli/findings/table_options.hpp"
 #include "cli/presets/quoting.hpp"

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "cli/findings/finding.hpp"
-#include "cli/inspect/reader.hpp"
+#include "cli/oncall/inspect/reader.hpp"
 
 namespace ql3::cli::findings {
 

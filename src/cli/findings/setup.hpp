@@ -1,7 +1,7 @@
 // Whether recovery is set up and running: presets, watchers, notifiers and dumps.
 #pragma once
 
-#include "cli/control/other_tools.hpp"
+#include "cli/queue_db/other_tools.hpp"
 #include "cli/findings/workers.hpp"
 #include "cli/presets/damage.hpp"
 

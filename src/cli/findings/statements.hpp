@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/findings/finding.hpp"
-#include "cli/inspect/reader.hpp"
+#include "cli/oncall/inspect/reader.hpp"
 
 namespace ql3::cli::findings {
 

@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/control/registration.hpp"
-#include "cli/control/script.hpp"
+#include "cli/queue_db/registration.hpp"
+#include "cli/queue_db/script.hpp"
 #include "cli/presets/registration.hpp"
-#include "cli/stores/shared_store.hpp"
+#include "cli/oncall/stores/shared_store.hpp"
 #include "client/store_error.hpp"
 #include "client/worker/names.hpp"
 #include "cli/compat/messages.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/control/registration.hpp"
+#include "cli/queue_db/registration.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/remedy.hpp"
 

@@ -11,7 +11,7 @@
 #include "cli/command.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/source/remote.hpp"
+#include "cli/queue_db/remote.hpp"
 
 namespace ql3::cli::notify {
 

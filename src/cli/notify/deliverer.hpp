@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/inspect/reader.hpp"
+#include "cli/oncall/inspect/reader.hpp"
 #include "cli/notify/receiver.hpp"
 
 namespace ql3::cli::notify {

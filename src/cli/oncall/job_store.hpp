@@ -1,4 +1,4 @@
-// What an operator can read and change about the jobs of one kind. src/cli/stores implements it
+// What an operator can read and change about the jobs of one kind. stores/ implements it
 // with the extension's functions, and with the tables ql3_watch_* in the queue's database.
 #pragma once
 

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "cli/inspect/waiting.hpp"
+#include "cli/oncall/inspect/waiting.hpp"
 #include "cli/oncall/jobs.hpp"
 
 namespace ql3::cli::oncall {

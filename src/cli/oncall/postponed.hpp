@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "cli/inspect/reader.hpp"
+#include "cli/oncall/inspect/reader.hpp"
 #include "cli/oncall/job_store.hpp"
 
 namespace ql3::cli::oncall {

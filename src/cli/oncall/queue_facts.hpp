@@ -7,8 +7,8 @@
 #include <set>
 #include <span>
 
-#include "cli/control/registration.hpp"
-#include "cli/inspect/reader.hpp"
+#include "cli/queue_db/registration.hpp"
+#include "cli/oncall/inspect/reader.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "client/store_error.hpp"
 

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "cli/command.hpp"
-#include "cli/control/privileges.hpp"
-#include "cli/control/script.hpp"
+#include "cli/queue_db/privileges.hpp"
+#include "cli/queue_db/script.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/presets/queue.hpp"
 #include "client/store_error.hpp"

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/control/registration.hpp"
+#include "cli/queue_db/registration.hpp"
 
 namespace ql3::cli::oncall {
 

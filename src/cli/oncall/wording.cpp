@@ -4,7 +4,7 @@
 
 #include "cli/database_in_use.hpp"
 #include "cli/output.hpp"
-#include "cli/control/routing.hpp"
+#include "cli/routing/routing.hpp"
 #include "core/elapsed.hpp"
 
 namespace ql3::cli::oncall {

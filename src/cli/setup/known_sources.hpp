@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/control/registration.hpp"
+#include "cli/queue_db/registration.hpp"
 
 namespace ql3::cli::watch {
 

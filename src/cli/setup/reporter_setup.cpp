@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/log.hpp"
-#include "cli/source/remote.hpp"
+#include "cli/queue_db/remote.hpp"
 #include "cli/setup/known_sources.hpp"
 #include "cli/setup/upgrade.hpp"
 #include "client/store_error.hpp"

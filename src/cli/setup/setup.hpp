@@ -7,7 +7,7 @@
 
 #include "cli/command.hpp"
 #include "cli/presets/commands.hpp"
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 
 namespace ql3::cli::watch {
 

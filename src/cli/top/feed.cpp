@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/findings/examiner.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli {

@@ -1,5 +1,5 @@
 // Confirming and performing an operator's action.
-#include "cli/control/request.hpp"
+#include "cli/routing/request.hpp"
 #include "cli/web/values.hpp"
 #include "client/store_error.hpp"
 

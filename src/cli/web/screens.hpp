@@ -4,7 +4,7 @@
 #include "cli/findings/examiner.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
-#include "cli/stores/job_stores.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 #include "cli/web/page.hpp"
 
 namespace ql3::cli::web {

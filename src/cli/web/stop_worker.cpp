@@ -1,7 +1,7 @@
 // The action "stop": ql3 requeue --stop-worker, without waiting for the worker's exit.
 #include <fmt/format.h>
 
-#include "cli/control/request.hpp"
+#include "cli/routing/request.hpp"
 #include "cli/oncall/stop.hpp"
 #include "cli/web/values.hpp"
 

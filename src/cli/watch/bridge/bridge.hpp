@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/control/stop_script.hpp"
+#include "cli/queue_db/stop_script.hpp"
 #include "cli/delivery.hpp"
 #include "cli/watch/bridge/exits.hpp"
 #include "cli/watch/bridge/findings.hpp"
@@ -18,7 +18,7 @@
 #include "cli/watch/bridge/pulses.hpp"
 #include "cli/watch/bridge/read_ahead.hpp"
 #include "cli/watch/bridge/side_reads.hpp"
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 #include "client/pg_claim_store.hpp"
 #include "client/survey/pg_store.hpp"
 #include "client/survey/presence.hpp"

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/control/script.hpp"
+#include "cli/queue_db/script.hpp"
 
 namespace ql3::cli::watch {
 

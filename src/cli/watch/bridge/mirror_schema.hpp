@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 #include "client/claims.hpp"
 
 namespace ql3::cli::watch {

@@ -6,7 +6,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/control/script.hpp"
+#include "cli/queue_db/script.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 #include "core/job_columns.hpp"

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/presets/quoting.hpp"
-#include "cli/source/remote.hpp"
+#include "cli/queue_db/remote.hpp"
 #include "client/survey/rows.hpp"
 #include "core/evidence_sql.hpp"
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <string>
 
-#include "cli/control/registration.hpp"
-#include "cli/source/recurring.hpp"
+#include "cli/queue_db/registration.hpp"
+#include "cli/queue_db/recurring.hpp"
 #include "client/survey/presence.hpp"
 #include "client/survey/store.hpp"
 

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/control/script.hpp"
+#include "cli/queue_db/script.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/output.hpp"

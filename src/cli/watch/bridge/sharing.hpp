@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/watch/bridge/findings.hpp"
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 
 namespace ql3::cli::watch {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/source/source.hpp"
+#include "cli/queue_db/source.hpp"
 
 namespace ql3::cli::watch {
 

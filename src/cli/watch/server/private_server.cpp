@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "cli/log.hpp"
-#include "cli/source/remote.hpp"
+#include "cli/queue_db/remote.hpp"
 #include "cli/watch/server/server_programs.hpp"
 #include "client/claim_token.hpp"
 #include "client/database/failure_words.hpp"

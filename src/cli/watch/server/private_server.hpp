@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/control/state_directory.hpp"
+#include "cli/routing/state_directory.hpp"
 #include "client/clock.hpp"
 
 namespace ql3::cli::watch {

@@ -1,0 +1,142 @@
+#include "cli/oncall/stores/job_stores.hpp"
+
+#include <algorithm>
+#include <atomic>
+
+#include <fmt/ranges.h>
+
+#include "cli/routing/routing.hpp"
+#include "cli/queue_db/wrappers.hpp"
+#include "cli/log.hpp"
+#include "cli/presets/registration.hpp"
+#include "cli/remedy.hpp"
+#include "client/input/primary_dsn.hpp"
+
+namespace ql3::cli::stores {
+
+namespace {
+
+// An operator's personal login may not be a member of the owner yet.
+constexpr const char* other_roles_sources_query = R"(
+SELECT format('%s.ql3_watch_sources: connect as role "%s"; "%s" is not a member of its owner',
+              relnamespace::regnamespace, pg_get_userbyid(relowner), session_user)
+  FROM pg_class
+ WHERE relname = 'ql3_watch_sources' AND relkind = 'r'
+   AND NOT pg_has_role(session_user, relowner, 'MEMBER')
+ ORDER BY 1)";
+
+}  // namespace
+
+std::vector<watch::SourceName> usable_sources(Connection& queue) {
+  std::vector<std::string> obstacles;
+  std::vector<watch::SourceName> sources = watch::registered_sources(queue, &obstacles);
+  if (sources.empty()) {
+    for (const oncall::Row& row :
+         oncall::rows_of(watch::query_pinned(queue, other_roles_sources_query)))
+      obstacles.push_back(row[0]);
+  }
+  if (sources.empty() && !obstacles.empty()) {
+    throw StoreError("42501", {"cannot use " + obstacles.front(), "",
+                               "A member of the owner that has no other privileges also works."});
+  }
+  // ql3 top and ql3 web call this at each refresh.
+  static std::atomic<bool> has_warned = false;
+  if (!has_warned.exchange(true)) {
+    for (const std::string& obstacle : obstacles) log::warn("skipping {}", obstacle);
+  }
+  return sources;
+}
+
+StoreError needs_watchers_host(const watch::SourceName& source) {
+  if (source.by_wrappers()) {
+    return {StoreCode::not_ready,
+            "this command concerns the extension's tables, which the wrappers do not use. "
+            "ql3 doctor checks their queues"};
+  }
+  return {
+      StoreCode::not_ready,
+      fmt::format("\"ql3 watch\" is not running for this database on this host, as this user and "
+                  "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
+                  "database as --dsn{}",
+                  source.is_shared() ? ""
+                                     : ". To make most commands work on any host, " +
+                                           restart_advice(Party::watcher, source.kind))};
+}
+
+JobStores::JobStores(Connection& connection, const Parameter& only_kind)
+    : control_(&connection), only_kind_(only_kind) {
+  oncall::QueueFacts* const facts = oncall::queue_facts();
+  if (facts == nullptr) return;  // a command on dispatches
+  const std::vector<watch::SourceName> sources = find_shared(*facts);
+  if (sources.empty()) return;
+  watch::Remote& queue = queue_.emplace(input::reading_the_primary(facts->options()));
+  for (const watch::SourceName& source : sources) shared_.emplace_back(source, queue, *facts);
+  if (control_ == nullptr) connection.drop();  // a role's connections are scarce
+}
+
+std::vector<watch::SourceName> JobStores::find_shared(oncall::QueueFacts& facts) {
+  std::vector<watch::SourceName> sources;
+  if (watch::is_routed()) {
+    // A command on one kind is routed only to a server that has it.
+    if (only_kind_) return sources;
+    try {
+      facts.read([&](inspect::QueueReader& reader) {
+        sources = watch::sources_of_wrappers(reader.connection());
+      });
+    } catch (const StoreError& error) {
+      outage_ = error.what();
+    }
+  } else if (presets::has_extension(*control_)) {
+    sources = watch::sources_of_wrappers(*control_, only_kind_);
+    if (only_kind_ && !sources.empty()) control_ = nullptr;
+  } else {
+    sources = usable_sources(*control_);
+    // Watchers of revision 1 publish nothing, so every job would look unsupervised and unchecked.
+    for (const watch::SourceName& source : sources) {
+      if (!source.is_shared()) throw needs_watchers_host(source);
+    }
+    // Without any source, the first call of the extension reports that ql3 is not set up.
+    if (!sources.empty()) control_ = nullptr;
+  }
+  return sources;
+}
+
+oncall::JobStore& JobStores::of(const std::string& kind) {
+  const auto found = std::ranges::find(shared_, kind, &SharedStore::kind);
+  if (found != shared_.end()) return *found;
+  if (control_ != nullptr) return attached_.try_emplace(kind, *control_, kind).first->second;
+  throw StoreError("42704", {fmt::format("kind \"{}\" is not attached", kind), "",
+                             fmt::format("The attached kinds are: {}.", fmt::join(kinds(), ", "))});
+}
+
+std::vector<oncall::JobStore*> JobStores::all() {
+  if (only_kind_) return {&of(*only_kind_)};
+  std::vector<oncall::JobStore*> stores;
+  if (control_ != nullptr) stores.push_back(&of({}));
+  for (SharedStore& store : shared_) stores.push_back(&store);
+  return stores;
+}
+
+std::vector<std::string> JobStores::kinds() {
+  std::set<std::string> names;
+  for (const SharedStore& store : shared_) names.insert(store.kind());
+  if (control_ != nullptr) {
+    for (const oncall::Row& row : oncall::fetch(*control_, "SELECT kind FROM ql3.job_kinds"))
+      names.insert(row[0]);
+  }
+  return {names.begin(), names.end()};
+}
+
+oncall::WorkerList JobStores::read_workers(const Parameter& kind) {
+  if (kind) of(*kind);  // rejects an unknown one
+  oncall::Overview overview;
+  if (control_ != nullptr && (!kind || attached_.contains(*kind)))
+    overview = oncall::read_overview(*control_, oncall::jobs_read_for_workers, kind);
+  for (SharedStore& store : shared_) {
+    if (store.kind() == kind.value_or(store.kind()))
+      overview.kinds[store.kind()] = store.count(oncall::jobs_read_for_workers, true);
+  }
+  return oncall::list_workers(std::move(overview), control_);
+}
+
+}  // namespace ql3::cli::stores

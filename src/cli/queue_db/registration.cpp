@@ -1,0 +1,296 @@
+// The objects that "ql3 watch" adds to the queue's database.
+#include "cli/queue_db/registration.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/ranges.h>
+
+#include "cli/command.hpp"
+#include "cli/queue_db/privileges.hpp"
+#include "cli/queue_db/script.hpp"
+#include "cli/queue_db/wrappers.hpp"
+#include "cli/presets/queue.hpp"
+#include "cli/presets/quoting.hpp"
+#include "client/store_error.hpp"
+#include "core/names.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+constexpr const char* registration_start = R"(BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
+SELECT pg_advisory_xact_lock(hashtextextended('ql3 watch', 0));
+)";
+
+constexpr const char* shared_move_script =
+#include "cli/queue_db/sql/shared_move.sql.inc"
+    ;
+constexpr const char* shared_objects_script =
+#include "cli/queue_db/sql/shared_objects.sql.inc"
+    ;
+constexpr const char* shared_tables_script =
+#include "cli/queue_db/sql/shared_tables.sql.inc"
+    ;
+constexpr const char* shared_aliases_script =
+#include "cli/queue_db/sql/shared_aliases.sql.inc"
+    ;
+constexpr const char* shared_privileges_script =
+#include "cli/queue_db/sql/shared_privileges.sql.inc"
+    ;
+constexpr const char* shared_remove_script =
+#include "cli/queue_db/sql/shared_remove.sql.inc"
+    ;
+
+// The revision is in a function's body because a dump keeps that, and because version 1.1.0
+// replaces the function when it registers a kind.
+constexpr const char* shared_homes_query = R"(
+WITH objects AS (
+  SELECT relnamespace AS home, relname AS name, relowner AS owner, NULL AS body FROM pg_class
+   WHERE relkind = 'r'
+     AND relname ~ '^ql3_watch_(sources|holds|sightings|presence|reports|history|events)$'
+      OR relkind = 'v' AND relname = 'ql3_watch_audit'
+  UNION ALL
+  SELECT pronamespace, proname, proowner, prosrc FROM pg_proc
+   WHERE proname ~ '^ql3_watch_(apply|digest|guard|log|replicated)$')
+SELECT n.nspname, pg_get_userbyid(owner), bool_or(name = 'ql3_watch_sources'),
+       coalesce(max(substring(body FROM '-- Revision: ([0-9]{1,6})')::int), 1), count(*)
+  FROM objects JOIN pg_namespace AS n ON n.oid = home
+ WHERE pg_has_role(session_user, owner, 'MEMBER')
+ GROUP BY 1, 2 HAVING bool_or(name <> 'ql3_watch_apply') ORDER BY 1)";
+
+// A schema with shared objects. The names are not quoted.
+struct SharedHome {
+  std::string schema;
+  std::string owner;
+  bool has_sources = false;
+  int revision = 0;
+  bool is_damaged = false;
+};
+
+std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles) {
+  constexpr int objects_of_revision_1 = 6;
+  constexpr int objects_of_revision_2 = 12;
+  constexpr int objects_of_revision_3 = 13;
+  const Result rows = query_pinned(queue, shared_homes_query);
+  std::vector<SharedHome> homes;
+  for (int row = 0; row < rows.rows(); ++row) {
+    SharedHome home{std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
+                    rows.boolean(row, 2), static_cast<int>(rows.integer(row, 3))};
+    const int wanted = home.revision == 2 ? objects_of_revision_2 : objects_of_revision_3;
+    home.is_damaged = home.revision == 1 ? rows.integer(row, 4) != objects_of_revision_1
+                                         : rows.integer(row, 4) < wanted;
+    const std::string obstacle = login_obstacle(queue, home.owner);
+    if (obstacle.empty()) {
+      homes.push_back(std::move(home));
+    } else if (obstacles != nullptr) {
+      obstacles->push_back(fmt::format("{}.ql3_watch_sources: {}", home.schema, obstacle));
+    }
+  }
+  return homes;
+}
+
+// Where a source's shared objects belong. The names are not quoted.
+struct SharedPlace {
+  std::string schema;  // gets aliases, unless it is the home
+  std::string home;
+  std::string owner;
+};
+
+// The objects belong to the view's owner, so that they outlive a login that is only its member.
+// An owner that cannot create a schema keeps them in the queue's.
+SharedPlace place_of(Connection& queue, SourceName source) {
+  for (const SourceName& known : registered_sources(queue)) {
+    if (known.kind != source.kind) continue;
+    source.schema = known.schema;
+    source.owner = known.owner;
+  }
+  const Result found =
+      query_pinned(queue, fmt::format(R"(
+      SELECT schema, CASE WHEN starts_with(schema, 'ql3_watch_') THEN schema
+                          WHEN coalesce(pg_get_userbyid(n.nspowner) = owner,
+                                        has_database_privilege(owner, current_database(), 'CREATE'))
+                          THEN separate ELSE schema END, owner
+        FROM (SELECT ({0})[1]) AS queue (schema)
+       CROSS JOIN LATERAL (SELECT ('ql3_watch_' || schema)::name::text) AS wanted (separate)
+       CROSS JOIN LATERAL (SELECT coalesce(nullif({2}, '')::name, (
+         SELECT viewowner FROM pg_views WHERE ARRAY[schemaname, viewname]::text[] = {1}
+            AND pg_has_role(session_user, viewowner, 'MEMBER')), current_user)) AS role (owner)
+        LEFT JOIN pg_namespace AS n ON n.nspname = separate)",
+                                      name_parts(source.schema), name_parts(source.view),
+                                      presets::sql_literal(source.owner)));
+  return {std::string(found.text(0, 0)), std::string(found.text(0, 1)),
+          std::string(found.text(0, 2))};
+}
+
+int installed_revision_in(Connection& queue, const std::string& schema) {
+  for (const SharedHome& home : shared_homes(queue, nullptr)) {
+    if (home.schema == schema) return home.revision;
+  }
+  return 0;
+}
+
+// The shared tables describe the jobs of every source in their schema. A table is found by name,
+// because the login may lack USAGE on the schema of another source.
+std::string note_job_tables(Connection& queue, const SourceName& added, const SharedPlace& place) {
+  std::vector<SourceName> sources = registered_sources(queue);
+  std::erase_if(sources, [&](const SourceName& each) {
+    return each.kind == added.kind || (each.schema != presets::sql_identifier(place.home) &&
+                                       each.schema != presets::sql_identifier(place.schema));
+  });
+  sources.push_back(added);
+  std::vector<std::string> names;
+  std::set<std::string> preset_kinds;
+  for (const SourceName& source : sources) {
+    if (source.is_preset && source.job_table.empty()) {
+      preset_kinds.insert(source.kind);
+    } else {
+      names.push_back(name_parts(source.is_preset ? source.job_table : source.view));
+    }
+  }
+  if (!preset_kinds.empty()) {
+    for (const presets::Queue& each : presets::detect_queues(queue)) {
+      if (each.installed_revision == 0 || !preset_kinds.contains(each.settings.kind)) continue;
+      names.push_back(fmt::format("ARRAY[{}, {}]", presets::sql_literal(each.schema),
+                                  presets::sql_literal(each.preset.table)));
+    }
+  }
+  return fmt::format(R"(
+SELECT FROM set_config('ql3_preset.job_tables', ARRAY(
+  SELECT c.oid FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+   WHERE ARRAY[nspname, relname]::text[] IN ({}))::text, true);
+)",
+                     names.empty() ? "NULL" : fmt::to_string(fmt::join(names, ", ")));
+}
+
+void remove_shared(Connection& queue, const std::string& home, const std::string& owner,
+                   const std::string& kind) {
+  queue.run(registration_start + set_local_role(owner) +
+                fill_script(shared_remove_script, {{"home", home},
+                                                   {"home_name", "(" + name_parts(home) + ")[1]"},
+                                                   {"kind", presets::sql_literal(kind)}}) +
+                "COMMIT",
+            act_limit);
+}
+
+}  // namespace
+
+std::string registration_script(Connection& queue, const SourceName& source) {
+  require_safe_login(queue, source);
+  const SharedPlace place = place_of(queue, source);
+  const int installed = installed_revision_in(queue, place.home);
+  ScriptValues values = {
+      {"home", presets::sql_identifier(place.home)},
+      {"home_name", presets::sql_literal(place.home)},
+      {"schema", presets::sql_identifier(place.schema)},
+      {"schema_name", presets::sql_literal(place.schema)},
+      {"prefix", "ql3_watch"},
+      {"revision", std::to_string(shared_revision)},
+      {"installed_revision",
+       std::to_string(std::max(installed, installed_revision_in(queue, place.schema)))}};
+  std::string script = registration_start + set_local_role(place.owner);
+  const auto add = [&](std::string_view text) { script += "\n" + fill_script(text, values); };
+  const auto note_tables = [&](const char* setting) {
+    values["tables"] = setting;
+    add(shared_tables_script);
+  };
+  if (installed <= shared_revision) {
+    const bool is_separate = place.home != place.schema;
+    if (is_separate) add(shared_move_script);
+    note_tables("old_tables");
+    add(shared_objects_script);
+    if (is_separate) add(shared_aliases_script);
+    note_tables("own_tables");
+    add(presets::common_template("subscribers"));
+    add(shared_privileges_script);
+    script += note_job_tables(queue, source, place);
+    // An upgrade knows only the schema of the shared tables, and must still grant its use.
+    if (place.home.starts_with("ql3_watch_")) values["schema_name"] = "''";
+    add(presets::common_template("readers"));
+  }
+  if (source.by_wrappers()) {
+    script += fmt::format("\nINSERT INTO {} VALUES ('{}') ON CONFLICT DO NOTHING;\n",
+                          source.recovery, source.kind);
+  }
+  return script + fmt::format(R"(
+INSERT INTO {}.ql3_watch_sources VALUES ('{}', {}, {}, {})
+    ON CONFLICT (kind) DO UPDATE SET relation = excluded.relation, transition = excluded.transition;
+COMMIT;
+)",
+                              values.at("home"), source.kind, presets::sql_literal(source.view),
+                              presets::sql_literal(source.transition), source.is_preset);
+}
+
+void register_source(Connection& queue, const SourceName& source) {
+  // Running watchers lock the shared tables in several orders, so the script can deadlock.
+  constexpr int tries_max = 5;
+  const std::string script = registration_script(queue, source);
+  for (int tries = 1;; ++tries) {
+    try {
+      queue.run(script, act_limit);
+      return;
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::conflict || tries == tries_max) throw;
+    }
+  }
+}
+
+bool would_move(Connection& queue, const SourceName& source) {
+  return presets::sql_identifier(place_of(queue, source).home) != source.schema;
+}
+
+std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
+  const SharedPlace place = place_of(queue, source);
+  constexpr int last_revision_with_new_tables = 2;
+  if (installed_revision_in(queue, place.home) >= last_revision_with_new_tables) return {};
+  // Publications of a schema have a catalog only since PostgreSQL 15.
+  const Result has_schemas =
+      query_pinned(queue, "SELECT to_regclass('pg_publication_namespace') IS NOT NULL");
+  std::string statement = "SELECT min(pubname::text) FROM pg_publication AS p WHERE puballtables";
+  if (has_schemas.boolean(0, 0)) {
+    statement += fmt::format(
+        " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace"
+        " JOIN pg_namespace AS n ON n.oid = pnnspid WHERE nspname = {})",
+        presets::sql_literal(place.home));
+  }
+  return std::string(query_pinned(queue, statement).text(0, 0));
+}
+
+std::vector<SourceName> registered_sources(Connection& queue, std::vector<std::string>* obstacles) {
+  std::vector<SourceName> sources;
+  for (const SharedHome& home : shared_homes(queue, obstacles)) {
+    if (!home.has_sources) continue;
+    const std::string schema = presets::sql_identifier(home.schema);
+    const Result rows = query_pinned(
+        queue, set_local_role(home.owner) +
+                   fmt::format("SELECT kind, relation, transition, is_preset, registration"
+                               " FROM {}.ql3_watch_sources ORDER BY kind",
+                               schema));
+    for (int row = 0; row < rows.rows(); ++row) {
+      const auto text = [&](int column) { return std::string(rows.text(row, column)); };
+      if (!is_kind(text(0))) continue;
+      sources.push_back({text(0), schema, text(1), text(2), rows.boolean(row, 3), text(4),
+                         home.owner, home.revision, home.is_damaged});
+    }
+  }
+  find_recovery_by_wrappers(queue, sources);
+  return sources;
+}
+
+void unregister_source(Connection& queue, const SourceName& source) {
+  remove_shared(queue, source.schema, source.owner, source.kind);
+}
+
+bool remove_abandoned_objects(Connection& queue) {
+  bool any = false;
+  for (const SharedHome& home : shared_homes(queue, nullptr)) {
+    if (home.has_sources) continue;
+    remove_shared(queue, presets::sql_identifier(home.schema), home.owner, {});
+    any = true;
+  }
+  return any;
+}
+
+}  // namespace ql3::cli::watch
