@@ -1,4 +1,4 @@
--- Some jobs with their last checks. `attempt` is attempt_key() of src/pg/oncall/job_state.cpp, so that
+-- Some jobs with their last checks. `attempt` is attempt_key() of src/pg/operate/job_state.cpp, so that
 -- a command that was printed on a watcher's host works on every other.
 WITH listed AS MATERIALIZED (SELECT * FROM @view@ AS s WHERE @selection@),
 @checks@,

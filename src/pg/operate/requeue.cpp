@@ -1,5 +1,5 @@
 // ql3_requeue: an operator claims one job and concludes it in the same transaction.
-#include "pg/oncall/job_state.hpp"
+#include "pg/operate/job_state.hpp"
 #include "pg/recovery/claim_end.hpp"
 #include "pg/recovery/conclusion.hpp"
 #include "pg/server/own_statement.hpp"

@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "pg/dispatch/judge.hpp"
-#include "pg/oncall/job_state.hpp"
+#include "pg/operate/job_state.hpp"
 #include "pg/recovery/invalid_rows.hpp"
 #include "pg/server/memory.hpp"
 #include "pg/server/result_set.hpp"

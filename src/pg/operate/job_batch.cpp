@@ -1,4 +1,4 @@
-#include "pg/oncall/job_batch.hpp"
+#include "pg/operate/job_batch.hpp"
 
 #include <memory>
 

@@ -1,7 +1,7 @@
 // Requests to stop a worker, and to start postponed jobs. The source's own functions carry them out (stops.sql and
 // postponed.sql in queues/common). This file decides who may call them, applies pauses and parks, and writes the audit
 // event.
-#include "pg/oncall/job_state.hpp"
+#include "pg/operate/job_state.hpp"
 #include "pg/server/extension.hpp"
 #include "pg/session/audit.hpp"
 #include "pg/session/session.hpp"

@@ -1,6 +1,6 @@
 // ql3_job_details. Every profile may call it, so it returns only the columns that are meant for operators.
 #include "core/job_columns.hpp"
-#include "pg/oncall/job_batch.hpp"
+#include "pg/operate/job_batch.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
 

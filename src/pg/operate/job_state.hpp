@@ -1,8 +1,8 @@
 // Gives each job the one state that every command and metric shows. See docs/3-operate/runbook.md.
 #pragma once
 
-#include "pg/oncall/control_filter.hpp"
-#include "pg/oncall/job_batch.hpp"
+#include "pg/operate/control_filter.hpp"
+#include "pg/operate/job_batch.hpp"
 #include "pg/recovery/controls.hpp"
 
 namespace ql3::pg {

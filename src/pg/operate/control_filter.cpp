@@ -1,4 +1,4 @@
-#include "pg/oncall/control_filter.hpp"
+#include "pg/operate/control_filter.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "pg/oncall/job_state.hpp"
+#include "pg/operate/job_state.hpp"
 
 #include <algorithm>
 
