@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 72bce3857f27f72f
+-- Scripts: 7a8fceacff8e18b3
 
 CREATE SCHEMA ql3;
 
@@ -577,7 +577,7 @@ CREATE FUNCTION ql3.ql3_claim(owner text, page_size integer DEFAULT 16, lease in
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_claim';
 
-COMMENT ON FUNCTION ql3.ql3_claim(owner text, page_size integer, lease interval, token uuid, kinds text[]) IS 'Claims up to page_size jobs for the duration of the lease, oldest lost_at first. If kinds is NULL, it covers every kind granted to the caller. Pass a token to make the call safe to repeat: a repeat returns the claims still held and takes no new ones. An empty result means that nothing is claimable now. A claim that found nothing leaves its token unused, so its repeat can claim jobs. An unreadable source raises a WARNING.';
+COMMENT ON FUNCTION ql3.ql3_claim(owner text, page_size integer, lease interval, token uuid, kinds text[]) IS 'Claims up to page_size jobs for the duration of the lease. New jobs are taken in the order of lost_at, and jobs that are due again in the order of their due times. Both share each batch. If kinds is NULL, it covers every kind granted to the caller. Pass a token to make the call safe to repeat: a repeat returns the claims still held and takes no new ones. An empty result means that nothing is claimable now. A claim that found nothing leaves its token unused, so its repeat can claim jobs. An unreadable source raises a WARNING.';
 
 CREATE FUNCTION ql3.ql3_claim_jobs(owner text, page_size integer, lease interval, token uuid, kinds text[], surveyed_kinds text[], job_kinds text[], ids text[], lost_ats timestamp with time zone[], urgent integer DEFAULT 0) RETURNS SETOF ql3.claimed_target
     LANGUAGE c COST 1000 ROWS 16
@@ -956,7 +956,7 @@ CREATE FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, versi
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS '$libdir/ql3', 'ql3_settle';
 
-COMMENT ON FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, version bigint, disposition text, delay interval, note text) IS 'Ends a claim. The disposition is a probe''s verdict: running (check again later), unknown (count a failure, and check again with backoff) or not_running (call the transition). A verdict ends the claim whatever happens, unless the result is fenced. Three more dispositions never call the transition, and return settled or fenced: resolved (done, unless the source still lists the job or lists it again), retry (count a failure, and check again after delay) and manual (park the job until an operator releases it).';
+COMMENT ON FUNCTION ql3.ql3_settle(kind text, id text, owner text, token uuid, version bigint, disposition text, delay interval, note text) IS 'Ends a claim. The disposition is a probe''s verdict: running (check again later), unknown (count a failure, and check again with backoff) or not_running (call the transition). The verdicts running and unknown return settled. not_running returns concluded if the transition has changed the job. It returns failed or no_transition if the transition raised an error, timed out or is missing, which counts a failure. It returns later (a row was locked), paused or blind (the source is unreadable) without counting one. After these five results, the job is retried. Any verdict can return stale (the job has changed since the claim, or the transition declined), parked (the job has reached max_failures) or fenced (the claim is no longer yours, and nothing changed). Every result but fenced ends the claim. Three more dispositions never call the transition, and return settled or fenced: resolved (done, unless the source still lists the job or lists it again), retry (count a failure, and check again after delay) and manual (park the job until an operator releases it).';
 
 CREATE FUNCTION ql3.ql3_settle_page(owner text, token uuid, kinds text[], ids text[], versions bigint[], dispositions text[], delays interval[] DEFAULT NULL::interval[], notes text[] DEFAULT NULL::text[]) RETURNS SETOF ql3.target_result
     LANGUAGE c COST 1000 ROWS 16
