@@ -18,7 +18,7 @@
 
 -- Section: notes
 -- Use a COMMAND such as: php artisan queue:work --tries=3
--- A death uses one try. With the default of one try, Laravel fails the job instead of running it.
+-- A death or a deploy uses one try. With the default of one try, Laravel then fails the job.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
 -- --presume-dead, raise it above your longest job.
 

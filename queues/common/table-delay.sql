@@ -5,7 +5,7 @@ CREATE OR REPLACE FUNCTION ql3_home.crash_delay(deaths integer) RETURNS interval
 SELECT least(5 * 2 ^ least(deaths, 10), 3600) * interval '1 second'
 $$;
 
--- When the job's process ended, or its wrapper was last heard of. NULL after a stop or a deploy.
+-- When the job's process ended, or its wrapper was last heard of. NULL after a stop or an excused shutdown.
 CREATE OR REPLACE FUNCTION ql3_home.crashed_at(its_id text, its_keys text[], since timestamptz, worker text)
 RETURNS timestamptz LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
@@ -16,7 +16,8 @@ BEGIN
             LEFT JOIN ql3_home.child_exits AS child
                    ON (child.incarnation, child.is_session, child.pid) = (i.id, false, its_pid) AND child.ended_at >= since
            WHERE i.id = worker AND ql3_home.stop_effect_on(worker, its_id, since) IS NULL
-             AND (i.shutdown_until IS NULL OR i.id NOT IN (SELECT ql3_home.shut_down())));
+             AND (i.shutdown_until IS NULL OR i.id NOT IN (SELECT ql3_home.shut_down())
+                  OR NOT ql3_home.excuses_shutdown(its_id, false)));
 END $$;
 
 -- With revision 8, a dead worker's jobs may have waited for a turn for longer than the spread lasts. They

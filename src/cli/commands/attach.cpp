@@ -117,7 +117,8 @@ void detach_own_source(const DatabaseOptions& database, presets::DetachRequest r
 void warn_of_postponed_jobs(const DatabaseOptions& database, const std::string& kind) {
   oncall::QueueFacts facts(connection_to(database));
   facts.read_queue(kind, [](inspect::QueueReader& reader, const presets::Queue& queue) {
-    const std::vector<oncall::PostponedJob> jobs = oncall::read_postponed(reader, queue);
+    const std::vector<oncall::PostponedJob> jobs =
+        oncall::read_postponed(reader, queue, oncall::Postponements::all);
     if (jobs.empty()) return;
     log::warn("the postponed jobs keep their start times, of which the last is {}",
               jobs.back().start_text());

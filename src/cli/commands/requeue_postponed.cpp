@@ -24,12 +24,21 @@ using oncall::PostponedStart;
 using StartsById = std::map<std::string, PostponedStart>;
 
 bool confirm_start(const std::vector<PostponedStart>& plan, const Consent& consent) {
-  return agreed(
-      consent,
-      fmt::format("start the last attempt of {}{} {}; a job fails if its worker dies again",
-                  plan.size() == oncall::postponed_jobs_max ? "at least " : "",
-                  oncall::counted(std::ssize(plan), "job"),
-                  plan.size() == 1 ? "now" : "within two minutes"));
+  const auto last = std::ranges::count_if(plan, [](const auto& each) { return each.job.is_last; });
+  const auto counted = [&](std::int64_t jobs) {
+    return (plan.size() == oncall::postponed_jobs_max ? "at least " : "") +
+           oncall::counted(jobs, "job");
+  };
+  std::string question;
+  if (last < std::ssize(plan)) {
+    question = fmt::format("end the wait of {}{}", counted(std::ssize(plan) - last),
+                           last > 0 ? ", and " : "");
+  }
+  if (last > 0) {
+    question += fmt::format("start the last attempt of {} {}; a job fails if its worker dies again",
+                            counted(last), last == 1 ? "now" : "within two minutes");
+  }
+  return agreed(consent, question);
 }
 
 // A later batch can list a job that an earlier one has moved.
@@ -51,7 +60,7 @@ void start_in_batches(oncall::JobStore& store, const PostponedOptions& options, 
 std::string start_result_text(const PostponedStart& start) {
   if (start.result == "stale") return "it is not postponed, or the application has rescheduled it";
   if (start.result == "busy") return "its row is locked; repeat this command";
-  return fmt::format("its last attempt is {} {}",
+  return fmt::format("its {} is {} {}", start.job.attempt_text(),
                      start.result == "eligible" ? "postponed until" : "due at",
                      start.job.start_text());
 }

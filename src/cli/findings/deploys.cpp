@@ -35,8 +35,8 @@ SELECT queue FROM @home@.@prefix@_neglected()
 }  // namespace
 
 std::int64_t read_sparable_jobs(inspect::QueueReader& reader, const presets::Queue& queue) {
-  if (queue.installed_revision < first_revision_with_shutdowns || queue.settings.spare_deploys ||
-      queue.settings.table) {
+  if (queue.installed_revision < first_revision_with_shutdowns ||
+      queue.settings.spare_deploys == true || queue.settings.table) {
     return 0;
   }
   return inspect::number_of(reader.rows(queue, sparable_jobs_query).at(0), "jobs").value_or(0);

@@ -44,10 +44,15 @@ std::vector<Finding> examine_postponed(const std::string& kind,
                                        std::vector<oncall::PostponedJob> jobs) {
   if (jobs.empty()) return {};
   const oncall::PostponedJob& first = jobs.front();
-  std::string text =
-      fmt::format("after repeated deaths, the last attempt of job {} is due at {} (in {})",
-                  first.id, first.start_text(), oncall::duration_text(first.seconds_left));
+  std::string text = fmt::format("{}, the {} of job {} is due at {} (in {})", first.cause_text(),
+                                 first.attempt_text(), first.id, first.start_text(),
+                                 oncall::duration_text(first.seconds_left));
   if (jobs.size() > 1) text += ", and all are due by " + jobs.back().start_text();
+  if (std::ranges::any_of(jobs, &oncall::PostponedJob::has_many_shutdowns)) {
+    text += fmt::format("; {}{}",
+                        first.has_many_shutdowns ? "" : "some were shut down many times, and ",
+                        oncall::many_shutdowns_cause);
+  }
   Finding finding = warning("postponed", text, "once the cause is fixed").of(kind, first.id);
   finding.id = first.id;
   finding.count = std::ssize(jobs);

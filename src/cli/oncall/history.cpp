@@ -98,10 +98,10 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   const std::optional<Recovery> last = last_recovery(store, id);
   if (const auto postponed = find_postponed(store.kind(), id)) {
     return fmt::format(
-        "Job {} was recovered{}. Its workers have died repeatedly, so its last attempt is "
-        "postponed until {} (in {}).",
-        id, last ? " " + last->text() : "", postponed->start_text(),
-        duration_text(postponed->seconds_left));
+        "Job {} was recovered{}. Its {} is postponed until {} (in {}), {}{}.", id,
+        last ? " " + last->text() : "", postponed->attempt_text(), postponed->start_text(),
+        duration_text(postponed->seconds_left), postponed->cause_text(),
+        postponed->has_many_shutdowns ? std::string("; ") + many_shutdowns_cause : "");
   }
   if (!last) {
     const std::string start = fmt::format("Job {} is not among the jobs that ql3 is checking", id);

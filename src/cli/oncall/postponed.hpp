@@ -1,6 +1,8 @@
-// The jobs whose last attempt ql3 has postponed. They wait in their queue, so no source lists them.
+// The jobs whose last attempt ql3 has postponed, and those that wait after a shutdown. They wait in
+// their queue, so no source lists them.
 #pragma once
 
+#include <cstdint>
 #include <set>
 
 #include "cli/oncall/inspect/reader.hpp"
@@ -17,13 +19,26 @@ struct PostponedJob {
   std::string id;
   std::string start_at;  // "2026-01-31T12:00:00Z"
   std::int64_t seconds_left = 0;
+  bool is_last = true;  // false: it waits after a shutdown
+  std::int64_t shutdowns = 0;
+  bool has_many_shutdowns = false;  // more than a deploy explains
 
   // "2026-01-31 12:00:00 UTC".
   std::string start_text() const;
+  // "last attempt" or "next attempt".
+  const char* attempt_text() const { return is_last ? "last attempt" : "next attempt"; }
+  // "after 3 shutdowns".
+  std::string cause_text() const;
 };
 
+inline constexpr const char* many_shutdowns_cause = "the likely cause is a failing liveness check";
+
+// An ordinary deploy causes no warning.
+enum class Postponements : std::uint8_t { all, warnings };
+
 // Those that start last, in the order of their starts. Throws StoreError.
-std::vector<PostponedJob> read_postponed(inspect::QueueReader& reader, const presets::Queue& queue);
+std::vector<PostponedJob> read_postponed(inspect::QueueReader& reader, const presets::Queue& queue,
+                                         Postponements which);
 
 // The jobs that have not died since ql3 postponed their last attempt or gave them up, and whose
 // last death was within an hour. As in QueueFacts, a queue that cannot be read has none. `facts`

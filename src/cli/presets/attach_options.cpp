@@ -44,7 +44,8 @@ void add_last_attempt_delay(CLI::App& app, std::optional<Milliseconds>& into) {
            into = is_off(text) ? Milliseconds(0) : parse_duration(text);
          },
          "after two or more deaths, postpone a job's last attempt by this time and up to a third "
-         "more, so that it outlasts a bad deploy (default 30min)")
+         "more, so that it outlasts a bad deploy; also the longest wait after a shutdown (default "
+         "30min)")
       ->check([](const std::string& text) -> std::string {
         return is_off(text) ? "" : duration_fault(text, Milliseconds(0), std::chrono::days(7));
       })
@@ -138,10 +139,11 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   // After the table's options, because the help shows groups in the order of their first option.
   CLI::Option* const spare = app.add_flag_callback(
       "--spare-deploys", [&into] { into.spare_deploys = true; },
-      "give a job its attempt back if its worker was shut down, up to 20 times (needs ql3 run)");
+      "give a job its attempt back if its worker was shut down, up to 20 times (default; needs ql3 "
+      "run)");
   app.add_flag_callback(
          "--no-spare-deploys", [&into] { into.spare_deploys = false; },
-         "undo an earlier --spare-deploys")
+         "let a shutdown use up an attempt, so that no job runs more often than its limit")
       ->excludes(spare);
   add_last_attempt_delay(app, into.last_attempt_delay);
   add_time_limit(app, "--restart-stalled", into.restart_stalled,

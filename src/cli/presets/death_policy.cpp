@@ -8,15 +8,12 @@ namespace ql3::cli::presets {
 
 namespace {
 
-bool outlasts_two_deaths(const Settings& settings) {
-  if (settings.table && settings.table->options.requeue.empty()) return false;
-  return !settings.fail_on_death && (!settings.max_deaths || *settings.max_deaths > 2);
+bool never_reruns(const Settings& settings) {
+  return settings.fail_on_death || (settings.table && settings.table->options.requeue.empty());
 }
 
 std::string describe_death_limit(const Settings& settings) {
-  if (settings.fail_on_death || (settings.table && settings.table->options.requeue.empty())) {
-    return "A job fails when its worker dies, and is not rerun.";
-  }
+  if (never_reruns(settings)) return "A job fails when its worker dies, and is not rerun.";
   if (settings.table && settings.table->options.fail.empty() && settings.max_deaths) {
     return fmt::format("A job is left for the operator when {} of its workers have died in a row.",
                        *settings.max_deaths);
@@ -36,28 +33,30 @@ void set_last_attempt_delay(Milliseconds delay, Queue& queue) {
               queue.preset.name == custom_table_preset
                   ? "; with --max-deaths 10, they outlast a bad deploy too"
                   : "");
-  } else if (delay.count() != 0 && !outlasts_two_deaths(settings)) {
-    log::warn(
-        "--last-attempt-delay has no effect on {}: none of its jobs runs again after two deaths",
-        settings.kind);
+  } else if (delay.count() != 0 && never_reruns(settings)) {
+    log::warn("--last-attempt-delay has no effect on {}: none of its jobs runs again",
+              settings.kind);
   }
 }
 
 std::string describe_death_policy(const Queue& queue) {
   const Settings& settings = queue.settings;
   std::string text = describe_death_limit(settings);
-  if (!outlasts_two_deaths(settings)) return text;
-  if (queue.preset.postpones && settings.last_attempt_delay.count() != 0) {
+  if (never_reruns(settings)) return text;
+  if (queue.preset.postpones && settings.last_attempt_delay.count() != 0 &&
+      settings.max_deaths.value_or(3) > 2) {
     text += fmt::format(
         "\nAfter two or more deaths, its last attempt waits at least {} (--last-attempt-delay).",
         to_text(settings.last_attempt_delay));
   }
-  if (!settings.max_deaths && !settings.spare_deploys) {
-    text +=
-        "\nA deploy or a failed liveness probe uses up an attempt too; --spare-deploys prevents "
-        "that.";
+  if (settings.table) return text;
+  if (settings.spare_deploys == false) {
+    return text +
+           "\nA deploy or a failed liveness check uses up an attempt too (--no-spare-deploys).";
   }
-  return text;
+  // A library with a limit of deaths stores no limit of attempts that ql3 could read.
+  return text + fmt::format("\nA deploy costs a job no attempt{} (--spare-deploys).",
+                            queue.preset.default_max_deaths ? "" : ", unless the job has only one");
 }
 
 }  // namespace ql3::cli::presets

@@ -85,7 +85,7 @@ std::string installation_comment(const Queue& queue) {
   if (!settings.then.empty()) stored["then"] = settings.then;
   if (!settings.then_failed.empty()) stored["then_failed"] = settings.then_failed;
   if (settings.has_outbox) stored["outbox"] = true;
-  if (settings.spare_deploys) stored["spare_deploys"] = true;
+  stored["spare_deploys"] = settings.spare_deploys.value_or(true);
   if (queue.preset.form == Form::column) stored["no_trigger"] = true;
   if (settings.table) {
     stored["table"] = queue.preset.table;

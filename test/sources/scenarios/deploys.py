@@ -1,14 +1,20 @@
 """A shutdown, as in a deploy, is not a crash."""
 
+import re
+import shlex
 import signal
 
+from scenarios import postponed, spread
 from scenarios.hosts import Cluster
-from suite import needs_failed_state, only, scenario, send, until
+from suite import needs_failed_state, needs_slots, only, scenario, send, until
+
+# For the scenarios that are not about the wait after a shutdown.
+NO_WAIT = ("--last-attempt-delay", "0")
 
 
-def signalled(site, name, job="long", **keywords):
+def signalled(site, name, job="long", *others, **keywords):
     """A worker whose wrapper has recorded SIGTERM. The worker itself is stopped, so that it does not react."""
-    worker = site.hold(name, job, **keywords)
+    worker = site.hold(name, job, *others, **keywords)
     site.await_renewal(worker)
     send(worker.tree()[2:], signal.SIGSTOP)
     worker.terminate()
@@ -31,16 +37,83 @@ def gives_attempts_back(source, _):
 
 @scenario(ci=["procrastinate", "tasks"], no_watcher=True)
 def deploys_are_no_crash_loop(site):
-    site.supervise(attach=("--max-deaths", "2"))
+    site.supervise(attach=("--max-deaths", "2", *NO_WAIT))
     site.add("long")
-    if site.kind == "pg_boss":
-        site.sql("UPDATE pgboss.job SET retry_limit = 20")
     for name in "abc":
         deploy(site, name)
     site.same([site.state("long"), counts(site), site.starts("long")], ["waiting", (0, 3), list("abc")], "three deploys are no deaths")
     site.ok(site.await_cause("long", "was shut down") and "retry delay" not in site.supervisor.output(), "the log says so, and nothing is delayed")
     site.has(site.ql3("explain", site.kind, site.ids["long"]), "was shut down", "so does ql3 explain")
     site.ok("crash loop" not in site.ql3("status"), "there is no crash loop")
+
+
+@scenario(ci=["pg_boss", "river", "delayed_job"], no_watcher=True)
+def job_waits_after_more_shutdowns(site):
+    site.supervise()
+    site.hold("survivor", "kept")
+    deploy(site, "first")
+    # The wait after the sixth is at least five minutes, so the scenario does not race with it.
+    site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 5")
+    others = () if needs_slots(site.source, site.mode) else ("fresh",)
+    sixth = signalled(site, "sixth", "long", *others)
+    # A wrapper that stays must do the requeue, because one that exits may not log it.
+    site.ql3("pause", site.kind, "--reason", "until the wrapper has ended")
+    sixth.kill()
+    site.ql3("resume", site.kind, "--reason", "it has ended")
+    until(lambda: all(site.state(job) == "waiting" for job in ("long", *others)), "the requeues")
+    for job in others:
+        site.hold("beside", job)
+        site.ok(counts(site, job) == (0, 1), "the job beside it runs again at once")
+    site.same(postponed.listed(site), set(), "six shutdowns are no warning")
+
+    explanation = site.ql3("explain", site.kind, site.ids["long"], PGTZ="Asia/Kathmandu")
+    if site.kind in postponed.START_COLUMNS:
+        site.ok(0 <= postponed.minutes_left(site, "long") <= 10, "the job waits for some minutes", str(postponed.start_of(site, "long")))
+        screens = {"explain": explanation}
+        if site.mode == "no_watcher":
+            site.supervisor.expect("postponed")
+            screens["the wrapper's log"] = site.supervisor.output()
+            site.ok("--postponed" not in site.supervisor.output(), "the wrapper asks nothing of the operator")
+        for name, text in screens.items():
+            site.has(text, f"{postponed.start_of(site, 'long'):%F %T} UTC", f"{name} has the time")
+            site.has(text, "after 6 shutdowns", f"{name} has the cause")
+        site.ql3(*shlex.split(re.search(r"ql3 (requeue .*)", explanation)[1]), "--yes")
+        deploy(site, "seventh")
+        site.same(postponed.listed(site), {site.ids["long"]}, "the seventh is a warning")
+        site.has(site.ql3("status"), "liveness check", "which names the likely cause")
+        site.same(postponed.results(site, "--yes"), {site.ids["long"]: "requeued"}, "the command ends that wait too")
+    else:
+        site.ok("postponed" not in explanation, "this source has no start time to set", explanation)
+    site.hold("last", "long")
+    site.finish("long", *others, "kept")
+    site.same([counts(site)[0], site.starts("kept")], [0, ["survivor"]], "all jobs finish, and none has a death")
+
+
+@scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), ci=["pgqueuer"], no_watcher=True)
+def wait_hides_no_crash_loop(site):
+    site.supervise(attach=("--max-deaths", "9"))
+    spread.control_delays(site, "0", "0")
+    for name in "abc":
+        site.hold(name, "long").kill()
+        site.await_state("long", "waiting")
+    site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 9")
+    deploy(site, "deployed")
+    site.same([postponed.listed(site), len(site.json("status")["crash_loops"])], [{site.ids["long"]}, 1], "both are reported")
+    postponed.results(site, "--yes")
+    site.hold("last", "long")
+    site.finish("long")
+
+
+@scenario(postponed.postpones, ci=["oban"], no_watcher=True)
+def later_shutdowns_postpone_the_last_attempt(site):
+    postponed.prepare(site)
+    deploy(site, "first")
+    site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 20")
+    for name in ("second", "third"):
+        deploy(site, name)
+    site.ok(counts(site) == (2, 20) and postponed.minutes_left(site, "long") in postponed.MINUTES, "as two deaths do", str(counts(site)))
+    site.has(site.ql3("explain", site.kind, site.ids["long"]), "liveness check", "explain names the likely cause")
+    site.same(site.starts("kept"), ["survivor"], "the other job keeps running")
 
 
 @scenario(ci=["river"], no_watcher=True)
@@ -69,7 +142,7 @@ def crash_after_a_signal(site):
 
 @scenario(needs_failed_state, ci=["tasks"], no_watcher=True)
 def endless_shutdowns_are_deaths(site):
-    site.supervise(attach=("--max-deaths", "1"))
+    site.supervise(attach=("--max-deaths", "1", *NO_WAIT))
     deploy(site, "first")
     site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 19")
     deploy(site, "twentieth")
@@ -94,7 +167,7 @@ def endless_shutdowns_are_reported(site):
 
 @scenario(gives_attempts_back, ci=["pg_boss"], no_watcher=True)
 def spare_deploys(site):
-    site.supervise(attach=("--spare-deploys",))
+    site.supervise(attach=NO_WAIT)
     deploy(site, "first")
     site.hold("crash", "long").kill()
     site.await_state("long", "waiting")
@@ -104,13 +177,13 @@ def spare_deploys(site):
         site.same(site.state("long"), "waiting", "a deploy does not use up the last attempt")
     site.attach("--no-spare-deploys")
     deploy(site, "unspared")
-    site.same([site.state("long"), site.db.value(f"SELECT was_sparable FROM {site.own('deaths')}")], ["failed", True], "without the option, it does")
+    site.same([site.state("long"), site.db.value(f"SELECT was_sparable FROM {site.own('deaths')}")], ["failed", True], "with --no-spare-deploys, it does")
     site.has(site.ql3("doctor", codes=(0, 1)), "--spare-deploys", "and doctor suggests it")
 
 
 @scenario(gives_attempts_back, ci=["river"], no_watcher=True)
 def single_attempt_is_never_repeated(site):
-    site.supervise(attach=("--spare-deploys",))
+    site.supervise()
     site.add("long")
     site.last_attempt("long")
     deploy(site, "only")

@@ -188,7 +188,9 @@ def setup_says_where_the_delay_applies(site):
     said = site.ql3("setup", "--yes", *site.source.watch_options, "--last-attempt-delay", "45min")
     site.same("has no effect" in said, site.kind not in START_COLUMNS, "only a queue that keeps its times gets the warning")
     site.same("--fail-when gets no spread" in said, site.kind == "tasks", "--fail-when gets its own")
-    site.same("liveness probe" in said, site.kind in ("pg_boss", "river", "oban", "graphile_worker"), "and so does a limit that counts shutdowns")
+    site.same("A deploy costs a job no attempt" in said, not site.source.is_table, "a library's jobs are spared")
+    site.same("a deploy uses one try" in said, site.kind == "laravel", "except Laravel's")
+    site.same("boss.stop()" in said, site.kind == "pg_boss", "and pg-boss has a limit of its own")
     site.ql3("setup", "--yes", "--kind", site.kind, "--max-deaths", "9")
     site.same(site.db.value(f"SELECT {site.own('last_attempt_delay')}()"), datetime.timedelta(minutes=45), "a later setup keeps the delay")
 

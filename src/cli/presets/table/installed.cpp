@@ -146,7 +146,8 @@ Settings settings_from_json(const nlohmann::json& stored) {
   settings.then = stored.value("then", "");
   settings.then_failed = stored.value("then_failed", "");
   settings.has_outbox = stored.value("outbox", false);
-  settings.spare_deploys = stored.value("spare_deploys", false);
+  if (stored.contains("spare_deploys"))
+    settings.spare_deploys = stored["spare_deploys"].get<bool>();
   if (stored.contains("result_wait_ms")) {
     settings.result_wait = Milliseconds(stored["result_wait_ms"].get<Milliseconds::rep>());
   }

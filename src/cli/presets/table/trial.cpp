@@ -7,6 +7,7 @@
 
 #include "cli/log.hpp"
 #include "cli/presets/quoting.hpp"
+#include "cli/presets/table/deploy_notes.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/option_trials.hpp"
 #include "cli/presets/table/sql_text.hpp"
@@ -142,6 +143,7 @@ std::string describe_table_options(const ConnectionOptions& database, const Queu
         "never started. To avoid that, set --max-deaths to the number of attempts that a job "
         "has.\n";
   }
+  text += table_deploy_notes(database, queue, options);
   try {
     const std::string count = evaluate_as_owner(
         database, queue, run_as, "SELECT count(*) FROM @table@ AS j WHERE @running:j@");

@@ -86,7 +86,7 @@ RIVER = Queue(
                                   attempted_by = array_append(attempted_by, %(name)s) WHERE id = %(id)s""",
     finish="UPDATE river_job SET state = 'completed', finalized_at = now() WHERE id = %(id)s",
     state="""SELECT CASE WHEN state = 'available' AND scheduled_at <= now() THEN 'ready'
-                         WHEN state = 'retryable' AND scheduled_at > now() THEN 'delayed'
+                         WHEN state IN ('retryable', 'scheduled') AND scheduled_at > now() THEN 'delayed'
                          WHEN state = 'discarded' THEN 'failed' ELSE state::text END
                FROM river_job WHERE id = %(id)s""",
     timeout_setting="RescueStuckJobsAfter", channel="public.river_insert")
