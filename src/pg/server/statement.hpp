@@ -2,6 +2,8 @@
 // the life of the backend; by-key statements bind every key column by equality (src/pg/README.md says why).
 #pragma once
 
+#include <exception>
+
 #include "pg/server/values.hpp"
 
 namespace ql3::pg {
@@ -48,11 +50,10 @@ class rows {
   rows(rows&& other) noexcept : table_(std::exchange(other.table_, nullptr)), count_(std::exchange(other.count_, 0)) {}
   rows(const rows&) = delete;
   rows& operator=(const rows&) = delete;
+  // After an error, the current SPI connection may be that of the function that failed. The rollback frees both.
   ~rows() noexcept {
-    if (table_ != nullptr) SPI_freetuptable(table_);  // cannot fail for a table of this connection
+    if (table_ != nullptr && std::uncaught_exceptions() == 0) SPI_freetuptable(table_);
   }
-  // The rows' memory is left to the subtransaction that is about to be rolled back.
-  void abandon() noexcept { table_ = nullptr; }
 
   int size() const noexcept { return static_cast<int>(count_); }
   HeapTuple tuple(int row) const noexcept { return table_->vals[row]; }

@@ -314,7 +314,7 @@ source_plans& plans_of(const source& which, const resolved_source& found) {
       if (slot == nullptr && (each.kind[0] == '\0' || each.stale)) slot = &each;
   // A bounded number of attached kinds, but a long session may have seen more: any slot can be remade.
   if (slot == nullptr) slot = &cache[0];
-  bool const usable = slot->by_key != nullptr && !slot->stale && which.kind == slot->kind &&
+  bool const usable = slot->is_prepared && !slot->stale && which.kind == slot->kind &&
                       slot->relation == found.relation && slot->owner == found.owner;
   if (usable) return *slot;
 
@@ -330,6 +330,7 @@ source_plans& plans_of(const source& which, const resolved_source& found) {
   slot->id_indexed = slot->is_far || trace_column(found.relation, "id").access == column_access::indexed;
   slot->by_created = slot->id_indexed && is_partition_key(trace_column(found.relation, "created_at"));
   call([&] { prepare(*slot, which); });
+  slot->is_prepared = true;
   return *slot;
 }
 

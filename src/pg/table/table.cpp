@@ -163,14 +163,17 @@ void own_table::open(const description& what, LOCKMODE lock, ResourceOwner owner
   lock_ = lock;
   owner_ = owner;
   table_ = call([&] {
-    Relation table = nullptr;
-    under_owner([&] {
-      table = table_open(member_of_ours(what.name), lock);
-      key_ = open_index_of_ours(what.key_index, lock);
-      require_columns(table, what);
-      check_logged(table);
-      read_slot_ = table_slot_create(table, nullptr);
-    });
+    Relation const table = table_open(member_of_ours(what.name), lock);
+    key_ = open_index_of_ours(what.key_index, lock);
+    require_columns(table, what);
+    check_logged(table);
+    if (is_in_subtransaction()) {
+      for (Relation const each : {table, key_}) {
+        under_owner([&] { (void)relation_open(RelationGetRelid(each), lock); });
+        relation_close(each, lock);
+      }
+    }
+    under_owner([&] { read_slot_ = table_slot_create(table, nullptr); });
     return table;
   });
   can_write_ = false;

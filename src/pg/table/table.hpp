@@ -143,7 +143,9 @@ class own_table {
   template <class Each>
   void each_found(Snapshot snapshot, const row_name* names, int count, Each each);
   LOCKMODE lock_to_release() const noexcept { return is_kept_ ? NoLock : lock_; }
-  // REQUIRES: inside a leaf. After an error the abort puts the present owner back.
+  bool is_in_subtransaction() const noexcept { return CurrentResourceOwner != owner_; }
+  // REQUIRES: inside a leaf. After an error the abort puts the present owner back. The rollback of a subtransaction
+  // does not close what `body` has opened, so in one, take its locks and make its checks first.
   template <class Body>
   void under_owner(Body&& body) {
     ResourceOwner const present = std::exchange(CurrentResourceOwner, owner_);

@@ -38,6 +38,13 @@ bool is_plain_table(Relation table, int columns) {
          has_only(table->rd_att, columns);
 }
 
+void lock_indexes(Relation table) {
+  List* const indexes = RelationGetIndexList(table);
+  for (int at = 0; at < list_length(indexes); ++at)
+    index_close(index_open(list_nth_oid(indexes, at), RowExclusiveLock), NoLock);
+  list_free(indexes);
+}
+
 // The row after these changes; `before` is absent for a new one, where what is not set is NULL.
 row_values values_after(const own_table::description& what, TupleDesc descriptor, HeapTuple before, const changes& to) {
   row_values const all(descriptor);
@@ -66,6 +73,7 @@ void own_table::prepare_writes() {
   call([&] {
     plain_ = is_plain_table(table_, what_->column_count);
     if (!plain_) return;
+    if (is_in_subtransaction()) lock_indexes(table_);
     MemoryContext const before = MemoryContextSwitchTo(GetMemoryChunkContext(read_slot_));
     under_owner([&] {
       estate_ = CreateExecutorState();
