@@ -19,7 +19,7 @@ namespace ql3::cli {
 
 // What a command does once its options were read. Returns the exit code; throws StoreError,
 // std::invalid_argument or CLI::ParseError. Results go to standard output, everything else to
-// standard error. The parser no longer exists then, so it must not refer to a CLI::Option.
+// standard error. The command's CLI::App and its options exist until it returns.
 using Run = std::function<int()>;
 
 // Where --help lists a command.

@@ -80,18 +80,25 @@ std::string database_setting(const CLI::App& command, const std::vector<std::str
                                                                                  : "";
 }
 
-// Answers an exit code where nothing is left to run, as after --help. The parser with the texts of
-// all options is freed here.
-std::optional<int> read_command_line(int argc, char** argv, std::string& level, Run& run) {
-  CLI::App program(
+// A wrapper runs beside each worker, and should not keep the help of every other command.
+void free_other_commands(CLI::App& program, const CLI::App& command) {
+  for (CLI::App* const each : program.get_subcommands({})) {
+    if (each != &command) program.remove_subcommand(each);
+  }
+}
+
+// Answers an exit code where nothing is left to run, as after --help.
+std::optional<int> read_command_line(CLI::App& program, int argc, char** argv, std::string& level,
+                                     Run& run) {
+  program.name("ql3");
+  program.description(
       "Requeue jobs whose worker has died, and run commands at most once.\n"
       "To begin, set QL3_DSN, run 'ql3 setup', and start each worker with "
       "'ql3 run --presume-dead 60s -- COMMAND'.\n"
       "Run 'ql3 help SUBCOMMAND' for options and examples.\n"
       "Exit codes: 0 success; 1 work remains or a check failed; 2 usage error; 3 database not "
       "ready; "
-      "4 database unreachable. Commands that run a program have additional codes.",
-      "ql3");
+      "4 database unreachable. Commands that run a program have additional codes.");
   use_readable_help(program);
   program.require_subcommand(1);
   program.set_version_flag("--version", "ql3 " QL3_VERSION);
@@ -136,13 +143,15 @@ std::optional<int> read_command_line(int argc, char** argv, std::string& level, 
     sessions_avoid_jit = true;
     cancel_abandoned_statements();
   }
+  free_other_commands(program, command);
   return std::nullopt;
 }
 
 int parse_and_run(int argc, char** argv) {
   std::string level = "info";
+  CLI::App program;  // outlives `run`, which may refer to its options
   Run run;
-  if (const auto code = read_command_line(argc, argv, level, run)) return *code;
+  if (const auto code = read_command_line(program, argc, argv, level, run)) return *code;
   try {
     const int code = run();
     log_place_if_unnamed();

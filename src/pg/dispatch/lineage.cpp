@@ -134,10 +134,7 @@ Datum live_lineage_row(FunctionCallInfo fcinfo) {
     return Datum(0);
   }
   live_lineage const live = in_session([] { return read_live_lineage(); });
-  // The text in `live` was freed with the session's memory, so the system identifier is read again.
-  char identifier[24];
-  pg_snprintf(identifier, sizeof identifier, UINT64_FORMAT, GetSystemIdentifier());
-  Datum values[4] = {text_datum(identifier), Int32GetDatum(static_cast<std::int32_t>(live.timeline)),
+  Datum values[4] = {text_datum(live.system_identifier), Int32GetDatum(static_cast<std::int32_t>(live.timeline)),
                      ObjectIdGetDatum(live.database), uuid_datum(live.installation)};
   return call([&] {
     TupleDesc descriptor;
@@ -177,6 +174,11 @@ Datum confirm_promotion(FunctionCallInfo fcinfo) {
 }
 
 }  // namespace
+
+live_lineage for_caller(live_lineage live) {
+  live.system_identifier = for_caller(live.system_identifier);
+  return live;
+}
 
 live_lineage read_live_lineage() {
   live_lineage live{};

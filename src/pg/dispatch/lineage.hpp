@@ -14,6 +14,9 @@ struct live_lineage {
   bool has_others;                // whether there is a row of another one
 };
 
+// Lets in_session() return one.
+live_lineage for_caller(live_lineage live);
+
 // REQUIRES: not in recovery. Reads the live insertion timeline, not the control file's.
 live_lineage read_live_lineage();
 

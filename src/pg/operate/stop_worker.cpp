@@ -46,12 +46,6 @@ constinit statement describe_start{
     "       CASE WHEN ($1 ->> 'moved')::bigint > 0 THEN jsonb_build_object('moved', $1 -> 'moved')::text END",
     JSONBOID};
 
-// A session's memory is freed before its caller builds the result, so this copy is in the caller's memory.
-std::string_view keep_past_session(std::string_view reply) {
-  char* const copy = call([&] { return static_cast<char*>(SPI_palloc(reply.size())); });
-  return {copy, reply.copy(copy, reply.size())};
-}
-
 // The function TRANSITION_stop(jsonb) or TRANSITION_start(jsonb) of a source, which runs as the source's owner.
 class source_function {
  public:
@@ -104,7 +98,7 @@ class source_function {
       audit({"restart_worker", kind_, std::nullopt, "it took no due job within --restart-stalled", std::nullopt,
              reply.text(0, 4)});
     }
-    return {keep_past_session(reply.text(0, 1)), result == "requested"};
+    return {keep_text(reply.text(0, 1)), result == "requested"};
   }
 
  private:
@@ -229,7 +223,7 @@ Datum sql_start_postponed(FunctionCallInfo fcinfo) {
     rows const reply = describe_start.run(params().add(function.run(built.datum(0, 1, JSONBOID))));
     if (std::optional<std::string_view> const after = reply.maybe_text(0, 3))
       audit({"start_postponed", kind, reply.maybe_text(0, 2), reason, std::nullopt, after});
-    return keep_past_session(reply.text(0, 1));
+    return keep_text(reply.text(0, 1));
   }));
 }
 

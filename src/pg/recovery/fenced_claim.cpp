@@ -57,11 +57,7 @@ bounded<fenced_claim> lock_claims(const char* function, const claim_page_names& 
 std::optional<std::string_view> repeated(const fenced_claim& found, const unsigned char (&request)[digest_size]) {
   if (!found.row || found.row->ended_digest == nullptr || !found.row->ended_result) return std::nullopt;
   if (!same_digest(found.row->ended_digest, request)) return std::nullopt;
-  // The words themselves, not the row's copy of them: the answer outlives the row's memory.
-  for (std::string_view word :
-       {"settled", "concluded", "stale", "released", "failed", "parked", "later", "paused", "blind", "no_transition"})
-    if (*found.row->ended_result == word) return word;
-  throw error(sqlstate::internal_error, "unknown result in ql3.run_recovery_controls");
+  return found.row->ended_result;
 }
 
 request_bytes request_of(std::string_view function, const claim_name& name) {

@@ -88,4 +88,18 @@ void session::finish() {
   });
 }
 
+std::string_view for_caller(std::string_view text) {
+  char* const copy = call([&] { return static_cast<char*>(SPI_palloc(text.size())); });
+  return {copy, text.copy(copy, text.size())};
+}
+
+std::optional<std::string_view> for_caller(std::optional<std::string_view> text) {
+  return text ? std::optional(for_caller(*text)) : std::nullopt;
+}
+
+bounded<std::string_view> for_caller(bounded<std::string_view> texts) {
+  for (std::string_view& each : texts) each = for_caller(each);
+  return texts;
+}
+
 }  // namespace ql3::pg

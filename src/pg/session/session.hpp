@@ -61,7 +61,21 @@ class session {
   LOCKMODE lock_;
 };
 
-// Runs `body` inside a session.
+// A session's memory is freed with it. So its result is a plain value, or is copied to the caller's memory. A type
+// without an overload does not compile. That includes Datum, which is unsigned and may be a pointer.
+template <class Value>
+concept holds_no_address = std::is_same_v<Value, bool> || std::is_signed_v<Value> || std::is_enum_v<Value>;
+
+template <class Value>
+Value for_caller(Value value) noexcept {
+  static_assert(holds_no_address<Value>, "add an overload of for_caller() that copies what this type points to");
+  return value;
+}
+std::string_view for_caller(std::string_view text);
+std::optional<std::string_view> for_caller(std::optional<std::string_view> text);
+bounded<std::string_view> for_caller(bounded<std::string_view> texts);
+
+// Runs `body` inside a session. Let it return its result: what it stores in the caller's variables is not copied.
 template <class Body>
 auto in_session(Body&& body, versions_may versions = versions_may::agree, pin_when pinned = pin_when::at_once,
                 tables_are tables = tables_are::written) {
@@ -74,7 +88,7 @@ auto in_session(Body&& body, versions_may versions = versions_may::agree, pin_wh
     run();
     opened.finish();
   } else {
-    auto result = run();
+    auto result = for_caller(run());
     opened.finish();
     return result;
   }

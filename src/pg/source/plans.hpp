@@ -14,7 +14,7 @@ struct source_plans {
   bool by_created;  // created_at is the partition key
   bool is_far;      // rows on other servers: they are asked in shapes that can be sent there, planned with the values
   bool stale;
-  bool is_prepared;  // false if an error interrupted the preparation
+  bool is_prepared;        // false if an error interrupted the preparation
   SPIPlanPtr first;        // ($1 limit, $2 also rows that cannot be targets): from the start
   SPIPlanPtr next;         // ($1 lost_at, $2 id, $3 limit, $4 as above): after a place
   SPIPlanPtr first_whole;  // as first and next, with the further columns
