@@ -29,6 +29,14 @@ SELECT over('c', 'claimed', 'failed'), settle('c', 5, 'not_sent', 92), look('c')
 SELECT claim('d', 7), settle('d', 7, 'unknown'), over('d', 'claimed', 'succeeded'), look('d');
 -- unknown by an operator gives place to the writer's definite result.
 SELECT claim('e', 8), over('e', 'claimed', 'unknown'), settle('e', 8, 'succeeded'), look('e');
+-- The first override concludes an open attempt, which starts its retention. A later one keeps that time.
+SELECT concluded_at >= claimed_at FROM ql3.dispatches WHERE request_uid = 'o' AND item = 'a';
+BEGIN;
+SELECT claim('timed', 99), over('timed', 'claimed', 'unknown');
+SELECT concluded_at FROM ql3.dispatches WHERE request_uid = 'o' AND item = 'timed' \gset
+SELECT over('timed', 'unknown', 'failed');
+SELECT concluded_at = :'concluded_at' FROM ql3.dispatches WHERE request_uid = 'o' AND item = 'timed';
+ROLLBACK;
 -- A released attempt is over: nothing to override. An attempt nobody knows is stale.
 SELECT claim('f', 9), settle('f', 9, 'not_sent'), over('f', 'released', 'failed'), over('f', 'claimed', 'failed'), look('f');
 SELECT ql3_dispatch_override(tok(1), 'claimed', 'failed', 'because');

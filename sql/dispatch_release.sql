@@ -53,6 +53,11 @@ SELECT v.* FROM items, ql3_verify() AS v WHERE v.id = id(item)::text;
 SELECT claim('late', 2), settle('late', 1, 'succeeded'), settle('late', 1, 'failed'), look('late', 1), free('late');
 SELECT ql3_dispatch_permit('free', 'late', 'w', tok(2), tok(9));
 SELECT settle('pruned', 1, 'unknown'), look('pruned', 1), settle('pruned', 1, 'succeeded'), look('pruned', 1), claim('pruned', 2);
+-- A pruned attempt is never released, not even one that a late report has put in conflict.
+SELECT claim('buried', 1), ql3_dispatch_override(id('buried'), 'claimed', 'not_sent', 'found nothing');
+UPDATE ql3.dispatches SET concluded_at = '1990-01-01' WHERE request_uid = 'free' AND item = 'buried';
+SELECT ql3_prune('10000 days') > 0;
+SELECT settle('buried', 1, 'failed'), look('buried', 1), free('buried'), claim('buried', 2);
 -- A success without a permit is stored with one warning. A reasserted one has none.
 SELECT claim('careless', 1), settle('careless', 1, 'succeeded'), settle('careless', 1, 'succeeded');
 SELECT ql3_dispatch_reassert('free', 'lost', 'act', '{}', 'w', tok(1), 'succeeded'), settle('lost', 1, 'succeeded', 'result');

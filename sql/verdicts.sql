@@ -6,6 +6,7 @@ SELECT FROM topic_with_jobs('verdicts');
 CREATE FUNCTION requeue(job text, text, timestamptz, verdict text, evidence jsonb) RETURNS boolean STRICT LANGUAGE plpgsql AS $$
 DECLARE fault text := (SELECT memo FROM t_verdicts.jobs WHERE id = job);
 BEGIN
+  IF fault = 'keep' THEN RETURN true; END IF;
   UPDATE t_verdicts.jobs SET status = 'queued', memo = verdict || ' ' || evidence WHERE id = job;
   IF fault = 'raise' THEN RAISE check_violation; END IF;
   IF fault = 'sleep' THEN PERFORM pg_sleep(60); END IF;
@@ -65,6 +66,14 @@ SELECT claim();
 SELECT settle('live', 'not_running', NULL, 'no process "7"');
 SELECT settle('live', 'not_running', NULL, 'no process "7"');
 SELECT id, status, memo FROM jobs ORDER BY id;
+DELETE FROM jobs;
+
+-- A transition that reports a change but leaves its job listed counts a failure at once.
+SELECT FROM list('kept', 'requeued');
+UPDATE jobs SET memo = 'keep' WHERE id = 'kept';
+SELECT claim();
+SELECT settle('kept', 'not_running'), settle('requeued', 'not_running');
+SELECT id, state, failure_count FROM control WHERE id IN ('kept', 'requeued') ORDER BY id;
 DELETE FROM jobs;
 
 -- The default delays.

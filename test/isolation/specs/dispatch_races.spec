@@ -41,6 +41,7 @@ session r
 step r_begin { BEGIN; }
 step r_not_sent { SELECT ql3.ql3_conclude('dispatch', attempt(), 'R', tok(100), 1, 'not_sent'); }
 step r_succeeded { SELECT ql3.ql3_conclude('dispatch', attempt(), 'R', tok(100), 1, 'succeeded'); }
+step r_prune { SELECT ql3.ql3_prune('1 us') > 0 AS pruned; }
 step r_commit { COMMIT; }
 step r_rollback { ROLLBACK; }
 
@@ -85,3 +86,5 @@ permutation b_permit a_unknown a_begin a_succeeded o_release a_commit a_claim_ol
 permutation b_permit a_unknown o_begin o_release a_succeeded o_commit b_look a_claim_old a_permit_new
 # A halt counts from its commit.
 permutation o_begin o_halt b_look o_commit b_permit b_claim b_look
+# A release that has waited for a prune finds no attempt.
+permutation a_settle r_begin r_prune o_release r_commit b_claim_old
