@@ -77,7 +77,6 @@ Datum dispatch_override(FunctionCallInfo fcinfo) {
     return step_of_item("ql3_dispatch_override", *name, [&] {
       std::optional<attempt_row> row = attempt_by_id(attempt);
       if (!row || state_of(row->facts) != *expected || !override_attempt(row->facts, value)) return false;
-      if (!row->concluded_at) row->concluded_at = clock_now();
       set_detail(*row, reason);
       update_attempt(*name, *row);
       audit({"override", dispatch_kind, uuid_text(attempt), reason, state_json(*expected),
