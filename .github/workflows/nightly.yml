@@ -17,6 +17,7 @@ jobs:
           - check-extended
           - check-upgrades check-silent-deaths
           - check-matrix check-model
+          - check-cassert
           - check-portable check-sanitize
     uses: ./.github/workflows/make.yml
     with:
