@@ -1,3 +1,0 @@
-# shellcheck shell=sh
-printf '#!/bin/sh\necho "$@"\n' >switchover
-chmod +x switchover
