@@ -6,7 +6,7 @@ import signal
 
 from scenarios import postponed, spread
 from scenarios.hosts import Cluster
-from suite import needs_failed_state, needs_slots, only, scenario, send, until
+from suite import needs_failed_state, only, scenario, send, until
 
 # For the scenarios that are not about the wait after a shutdown.
 NO_WAIT = ("--last-attempt-delay", "0")
@@ -54,7 +54,8 @@ def job_waits_after_more_shutdowns(site):
     deploy(site, "first")
     # The wait after the sixth is at least five minutes, so the scenario does not race with it.
     site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 5")
-    others = () if needs_slots(site.source, site.mode) else ("fresh",)
+    waits = site.kind in postponed.START_COLUMNS
+    others = ("fresh",) if waits and site.source.has_slots else ()
     sixth = signalled(site, "sixth", "long", *others)
     # A wrapper that stays must do the requeue, because one that exits may not log it.
     site.ql3("pause", site.kind, "--reason", "until the wrapper has ended")
@@ -67,7 +68,7 @@ def job_waits_after_more_shutdowns(site):
     site.same(postponed.listed(site), set(), "six shutdowns are no warning")
 
     explanation = site.ql3("explain", site.kind, site.ids["long"], PGTZ="Asia/Kathmandu")
-    if site.kind in postponed.START_COLUMNS:
+    if waits:
         site.ok(0 <= postponed.minutes_left(site, "long") <= 10, "the job waits for some minutes", str(postponed.start_of(site, "long")))
         screens = {"explain": explanation}
         if site.mode == "no_watcher":
@@ -194,6 +195,21 @@ def single_attempt_is_never_repeated(site):
 def table_cannot_be_spared(site):
     site.supervise()
     site.has(site.attach("--spare-deploys"), "cannot give its jobs an attempt back", "attach says so")
+
+
+@scenario(only("tasks", "tasks_no_trigger", because="no other table is the application's own"), ci=["tasks"], no_watcher=True)
+def printed_options_spare_a_table(site):
+    said = site.ql3("setup", "--dry-run", *site.source.watch_options)
+    site.supervise()
+    site.attach(*shlex.split(re.search(r"--requeue .* --max-deaths \d+", said)[0]))
+    site.ok("raise the job's limit" not in site.attach(), "the advice is not repeated")
+    site.add("long")
+    site.sql("UPDATE tasks SET max_attempts = 2")
+    for name in "abc":
+        deploy(site, name)
+    site.hold("last", "long")
+    site.finish("long")
+    site.same(site.starts("long"), [*"abc", "last"], "a job with two attempts survives three deploys")
 
 
 @scenario(ci=["procrastinate"], extended=True)
