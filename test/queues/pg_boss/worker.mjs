@@ -3,6 +3,7 @@
 // noop COUNT BATCH  adds and runs empty jobs, then exits
 // dead-letter       fails one job into a dead letter queue, and exits while a second is active
 // OWN_RECOVERY=1 enables the shortest heartbeats that pg-boss allows.
+// BOSS_URL is for "ql3 run --tag-url".
 import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
@@ -18,7 +19,7 @@ const boss = new PgBoss({
   ...(tuned ? { superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 } : {}),
   // Maintenance can deadlock with the creation of a queue's partition.
   ...(what === "dead-letter" ? { supervise: false, schedule: false } : {}),
-  ...(PgBoss.prototype.getInstances ? {} : identity),
+  ...(process.env.BOSS_URL ? { connectionString: process.env.BOSS_URL } : PgBoss.prototype.getInstances ? {} : identity),
   ...(what === "own-pool" ? { db: { executeSql: (text, values) => pool.query(text, values) } } : {}),
 });
 
