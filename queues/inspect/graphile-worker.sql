@@ -50,10 +50,11 @@ CREATE VIEW ql3_inline.timeouts AS
 SELECT id::text, locked_at, interval '4 hours', CASE WHEN attempts > 1 AND last_error IS NULL THEN run_at END
   FROM ql3_queue.jobs WHERE locked_at IS NOT NULL;
 
--- A new job with the same key takes the key from a failed one, and so replaces it.
+-- A new job with the same key takes the key from a failed one, and so replaces it, unless that is a batch.
 CREATE VIEW ql3_inline.failed AS
-SELECT job.* FROM (SELECT NULL::text AS key, NULL::timestamptz AS updated_at) AS in_other_releases,
+SELECT job.* FROM (SELECT NULL::text AS key, NULL::timestamptz AS updated_at, NULL::json AS payload) AS in_other_releases,
 LATERAL (
   SELECT id::text FROM ql3_queue.jobs
    WHERE id = ANY (ql3_given.ids()::bigint[]) AND locked_at IS NULL AND attempts >= max_attempts
-     AND (key IS NULL AND updated_at > (SELECT died_at FROM ql3_home.deaths WHERE job_id = id::text)) IS NOT TRUE) AS job;
+     AND (key IS NULL AND json_typeof(payload::json) IS DISTINCT FROM 'array'
+          AND updated_at > (SELECT died_at FROM ql3_home.deaths WHERE job_id = id::text)) IS NOT TRUE) AS job;

@@ -12,8 +12,8 @@ CREATE OR REPLACE FUNCTION ql3_home.is_serializable() RETURNS boolean LANGUAGE s
 SELECT pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.=) 'serializable'
 $$;
 
--- A tenant's schema that was cloned with pg_dump has ql3's triggers too, and its jobs have the same IDs. Their
--- workers must not be recorded for this queue's jobs. A partition may be in another schema.
+-- A tenant's schema that was cloned with pg_dump has ql3's triggers too, and so may a backup beside the table.
+-- Their jobs have the same IDs, but their workers are not this queue's. A partition may be in another schema.
 CREATE OR REPLACE FUNCTION ql3_home.is_other_table(written oid) RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -25,8 +25,15 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_home.table_schema() RETURNS name
 LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$ SELECT ql3_given.schema() $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.is_clone(its_schema name, written oid) RETURNS boolean LANGUAGE sql STABLE AS $$
-SELECT its_schema OPERATOR(pg_catalog.<>) ql3_home.table_schema() AND ql3_home.is_other_table(written)
+CREATE OR REPLACE FUNCTION ql3_home.table_name() RETURNS name
+LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$ SELECT ql3_given.table_name() $$;
+
+-- The names spare a plain table the lookup. Up to revision 10, only the schema was compared.
+DROP FUNCTION IF EXISTS ql3_home.is_clone(name, oid);
+CREATE OR REPLACE FUNCTION ql3_home.is_clone(its_schema name, its_name name, written oid) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+SELECT (its_schema OPERATOR(pg_catalog.<>) ql3_home.table_schema() OR its_name OPERATOR(pg_catalog.<>) ql3_home.table_name())
+       AND ql3_home.is_other_table(written)
 $$;
 
 -- Supavisor puts its own name before the tag.

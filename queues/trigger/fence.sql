@@ -207,11 +207,15 @@ BEGIN
     HINT = 'Restart the worker, unless ql3 run stops it within seconds.';
 END $$;
 
--- For the writes that no other trigger sees. It has no SET clause; see defaults.sql.
+-- For the writes that no other trigger sees. It has no SET clause; see defaults.sql. A trigger on
+-- another of the library's tables has that table's name as its argument.
 CREATE OR REPLACE FUNCTION ql3_home.fence() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
-  IF ql3_home.may_be_fenced() AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_RELID) THEN
+  IF ql3_home.may_be_fenced() AND NOT ql3_home.is_clone(
+       TG_TABLE_SCHEMA,
+       CASE WHEN TG_TABLE_NAME OPERATOR(pg_catalog.=) TG_ARGV[0] THEN ql3_home.table_name() ELSE TG_TABLE_NAME END,
+       TG_RELID) THEN
     PERFORM ql3_home.check_fence(TG_OP, OLD, NEW);
   END IF;
   RETURN NULL;

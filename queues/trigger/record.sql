@@ -111,7 +111,7 @@ CREATE OR REPLACE FUNCTION ql3_home.truncated() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
-  IF ql3_home.is_clone(TG_TABLE_SCHEMA, TG_RELID) THEN
+  IF ql3_home.is_clone(TG_TABLE_SCHEMA, TG_TABLE_NAME, TG_RELID) THEN
     RETURN NULL;
   END IF;
   DELETE FROM ql3_home.deaths;

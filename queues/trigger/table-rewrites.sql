@@ -19,7 +19,7 @@ END $$;
 CREATE OR REPLACE FUNCTION ql3_home.bypassed() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  IF current_setting('session_replication_role') = 'replica' AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_RELID) THEN
+  IF current_setting('session_replication_role') = 'replica' AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_TABLE_NAME, TG_RELID) THEN
     PERFORM setval(to_regclass('ql3_home.missed_at'), (1e6 * date_part('epoch', clock_timestamp()))::bigint);
   END IF;
   RETURN NULL;

@@ -41,3 +41,24 @@ def clone_changes_no_record(site):
     victim.kill()
     site.await_state("lost", "waiting")
     site.same(site.state("kept"), "running", "the clone can be set up, and only the dead worker's job is requeued")
+
+
+@scenario(needs_trigger, no_watcher=True, ci=("tasks",))
+def copy_beside_the_table_changes_no_record(site):
+    site.supervise()
+    site.hold("survivor", "kept")
+    victim = site.hold("victim", "lost")
+    table, before = site.source.table, site.listed("kept", "incarnation")
+    site.db.rows(f"CREATE TABLE {table}_copy AS TABLE {table}")
+    for (trigger,) in site.db.rows("SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = %s::regclass AND tgname ~ '^ql3_'", table):
+        site.db.rows(re.sub(r" ON (\S+)", r" ON \1_copy", trigger, count=1))
+    writer = site.connect(application_name=site.incarnation(victim, "left(id, 20)"))
+    column = site.db.value("SELECT attname FROM pg_attribute WHERE attrelid = %s::regclass AND attnum = 2", table)
+    for statement in "INSERT INTO {0}_copy TABLE {0}", "UPDATE {0}_copy SET {1} = {1}", "DELETE FROM {0}_copy", "TRUNCATE {0}_copy":
+        writer.rows(statement.format(table, column))
+        site.same(site.listed("kept", "incarnation"), before, f"the job keeps its worker after the copy's {statement.split()[0]}")
+    writer.connection.close()
+    site.db.rows(f"DROP TABLE {table}_copy")
+    victim.kill()
+    site.await_state("lost", "waiting")
+    site.same(site.state("kept"), "running", "only the dead worker's job is requeued")

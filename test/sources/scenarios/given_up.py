@@ -181,6 +181,18 @@ def job_is_replaced_after_its_failure(site):
     site.same([list(failures(site)), "To retry" in site.ql3("explain", site.kind, replaced)], [[left], False], "that ends the finding and the advice")
 
 
+@scenario(only("graphile_worker", because="no other queue appends to a job"), no_watcher=True)
+def lost_batch_is_given_up(site):
+    site.supervise()
+    victim = site.hold("victim", "batch")
+    site.sql("UPDATE graphile_worker._private_jobs SET payload = json_build_array(payload) WHERE id = %(id)s", id=site.ids["batch"])
+    site.sql(WITHDRAWALS[site.kind]["replaced"], id=site.ids["batch"])
+    victim.kill()
+    site.await_state("batch", "failed")
+    site.same([list(failures(site)), "To retry" in site.ql3("explain", site.kind, site.ids["batch"])], [[site.ids["batch"]], True],
+              "the next batch of its key lacks its items, and so does not replace it")
+
+
 @scenario(only("oban", "oban_no_trigger", "pg_boss", because="the queue keeps a failed job for more than a day"), ci=["oban"], no_watcher=True)
 def pruning_ends_no_finding(site):
     pruned, retried = give_up(site, "pruned", "retried")

@@ -38,7 +38,7 @@ CREATE OR REPLACE FUNCTION ql3_home.inserted() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER AS $$
 BEGIN
   PERFORM FROM ql3_new_rows AS j WHERE @running:j@;
-  IF FOUND AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_RELID) THEN
+  IF FOUND AND NOT ql3_home.is_clone(TG_TABLE_SCHEMA, TG_TABLE_NAME, TG_RELID) THEN
     PERFORM ql3_home.record_inserted(pg_catalog.array_agg((@id:j@)::pg_catalog.text),
                                      pg_catalog.array_agg((@keys:j@)::pg_catalog.text))
        FROM ql3_new_rows AS j WHERE @running:j@ AND 'ql3_queue.jobs'::pg_catalog.regclass IS NOT NULL;
