@@ -111,7 +111,13 @@ struct Connection::Link {
 
   static void establish(Connection& owner, Clock::Length limit, const char* encoding) {
     const Clock::Time until = BootClock::now() + limit;
-    owner.link_ = std::make_unique<Link>(open_libpq(owner.options_, limit, encoding));
+    ConnectionOptions& options = owner.options_;
+    owner.link_ = std::make_unique<Link>(open_libpq(options, limit, encoding, options.read_write));
+    if (may_be_on_former_primary(owner.link_->connection) &&
+        Result(exchange(owner, is_read_only_server_query, {}, until)).boolean(0, 0)) {
+      owner.drop();
+      owner.link_ = std::make_unique<Link>(open_preferring_writes(options, limit, encoding));
+    }
     bool may_cancel = true;
     if (cancels_through_pooler(owner.link_->connection)) {
       constexpr const char* standbys =

@@ -127,7 +127,7 @@ bool may_set(const std::string& dsn, std::string_view option, const char* variab
 }  // namespace
 
 LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
-                           const char* client_encoding) {
+                           const char* client_encoding, bool needs_writes) {
   std::vector<const char*> names, values;
   const auto set = [&](const char* name, const char* value) {
     names.push_back(name);
@@ -147,7 +147,7 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
   }
   set("dbname", options.dsn.c_str());
   // After it, what is not the user's choice.
-  if (options.read_write) set("target_session_attrs", "read-write");
+  if (needs_writes) set("target_session_attrs", "read-write");
   set("client_encoding", client_encoding);
   const std::optional<std::string> system_roots = system_roots_file(options.dsn);
   if (system_roots) {
@@ -192,6 +192,29 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
       },
       &options);
   return link;
+}
+
+bool may_be_on_former_primary(PGconn* connection) {
+  // Servers report this from version 14 on.
+  const char* const read_only = PQparameterStatus(connection, "default_transaction_read_only");
+  if (read_only != nullptr && std::string_view(read_only) == "off") return false;
+  const Parsed settings(PQconninfo(connection), PQconninfoFree);
+  if (!settings) throw std::bad_alloc();
+  for (const PQconninfoOption* entry = settings.get(); entry->keyword != nullptr; ++entry) {
+    if (std::string_view(entry->keyword) == "target_session_attrs")
+      return entry->val != nullptr && std::string_view(entry->val) == "primary";
+  }
+  return false;
+}
+
+LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,
+                                       const char* client_encoding) {
+  try {
+    return open_libpq(options, limit, client_encoding, true);
+  } catch (const StoreError& error) {
+    if (error.code() != StoreCode::read_only) throw;
+  }
+  return open_libpq(options, limit, client_encoding, false);
 }
 
 }  // namespace ql3

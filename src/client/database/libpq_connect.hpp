@@ -14,6 +14,19 @@ using LibpqConnection = std::unique_ptr<PGconn, decltype(&PQfinish)>;
 // Returns a nonblocking connection, or throws StoreError. `options` receives the server's notices,
 // so it must outlive the connection.
 LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
-                           const char* client_encoding);
+                           const char* client_encoding, bool needs_writes);
+
+// After a logical switchover, the former primary is read-only, but no standby. This is true for a
+// connection that has asked for a primary, unless its session is known to be writable.
+bool may_be_on_former_primary(PGconn* connection);
+
+// Whether the session is read-only by a setting of its server or database, and not of its login.
+inline constexpr const char* is_read_only_server_query =
+    "SELECT setting = 'on' AND source NOT IN ('user', 'database user', 'client', 'session')"
+    " FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only'";
+
+// Connects to a writable host, or else to the one that the options select.
+LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,
+                                       const char* client_encoding);
 
 }  // namespace ql3
