@@ -10,6 +10,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
+#include "cli/options/detach_consent.hpp"
 
 namespace ql3::cli {
 
@@ -21,17 +22,19 @@ struct PauseOptions {
   std::optional<std::string> kind;
   bool all = false;
   std::string reason;
-  bool dry_run = false;
+  Consent consent;
 };
 
 // Answers paused, resumed, or unchanged where it was so already.
 int change_pause(const PauseOptions& options, std::string_view word) {
   if (!options.kind && !options.all) throw CLI::RequiredError("KIND or --all");
-  if (only_said(
-          options.dry_run,
-          fmt::format("{} {}", word, options.kind ? "kind " + *options.kind : "every kind"))) {
-    return done;
-  }
+  const std::string action =
+      fmt::format("{} {}", word, options.kind ? "kind " + *options.kind : "every kind");
+  if (only_said(options.consent.dry_run, action)) return done;
+  // A command that was printed under QL3_DSN=... reaches another database when it is pasted.
+  // Scripts written for releases without the question are not asked.
+  if (word == "resume" && was_typed_at_a_prompt() && !agreed(options.consent, action))
+    return not_converged;
   Connection connection(connection_to(options.database));
   // A watcher on this host takes a pause also while the queue's database hangs, so that comes
   // before the search for other kinds.
@@ -55,7 +58,11 @@ Run declare_pause(CLI::App& app, const char* word) {
       app.add_option("KIND", options->kind, "kind of job")->check(blank_fault);
   app.add_flag("--all", options->all, "every kind")->excludes(kind);
   add_reason(app, options->reason);
-  add_dry_run(app, options->dry_run);
+  if (std::string_view(word) == "resume") {
+    add_consent_options(app, options->consent);
+  } else {
+    add_dry_run(app, options->consent.dry_run);
+  }
   add_database_options(app, options->database);
   app.footer(fmt::format("Example: ql3 {} river --reason maintenance", word));
   return [options, word] { return change_pause(*options, word); };

@@ -8,14 +8,10 @@
 
 namespace ql3::cli {
 
-namespace {
-
 // An interactive shell gives each command a process group. A script's commands share the script's.
 bool was_typed_at_a_prompt() {
   return tcgetpgrp(STDIN_FILENO) == getpid() && isatty(STDERR_FILENO) != 0;
 }
-
-}  // namespace
 
 Run ask_before_detach(const CLI::App& command, Run run) {
   if (command.count("--yes") + command.count("--dry-run") > 0 || !was_typed_at_a_prompt()) {

@@ -5,6 +5,8 @@
 
 namespace ql3::cli {
 
+bool was_typed_at_a_prompt();
+
 // Wraps `run`, so that it first asks a user who has typed the command. Scripts written for releases
 // without the question are not asked, even if they have a terminal.
 Run ask_before_detach(const CLI::App& command, Run run);
