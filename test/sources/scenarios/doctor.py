@@ -20,6 +20,7 @@ DUE = {  # makes every waiting job due at now() + %(shift)s
     "django_tasks_db": "UPDATE django_tasks_database_dbtaskresult SET run_after = {now}, enqueued_at = least(enqueued_at, {now})",
     "laravel": "UPDATE jobs SET available_at = extract(epoch FROM {now})",
     "pgqueuer": "UPDATE pgqueuer SET execute_after = {now}",
+    "symfony_messenger": "UPDATE messenger_messages SET available_at = timezone('UTC', {now})",
     "tasks": "UPDATE tasks SET run_at = {now}"}
 PAUSE = {
     "graphile_worker": """INSERT INTO graphile_worker._private_job_queues (queue_name, locked_at, locked_by) VALUES ('q', now(), 'x');
@@ -190,6 +191,7 @@ def stuck_before_setup(site):
                "delayed_job": "UPDATE delayed_jobs SET locked_at = locked_at - interval '3 days'",
                "django_tasks_db": "UPDATE django_tasks_database_dbtaskresult SET started_at = started_at - interval '3 days'",
                "laravel": "UPDATE jobs SET reserved_at = reserved_at - 3 * 86400",
+               "symfony_messenger": "UPDATE messenger_messages SET delivered_at = delivered_at - interval '3 days'",
                "graphile_worker": "UPDATE graphile_worker._private_jobs SET locked_at = locked_at - interval '3 days'",
                "oban": "UPDATE oban_jobs SET attempted_at = attempted_at - interval '3 days'",
                "pg_boss": "UPDATE pgboss.job SET started_on = started_on - interval '3 days'",

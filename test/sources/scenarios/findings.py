@@ -160,6 +160,7 @@ MOVE = {
     "procrastinate": "UPDATE procrastinate_jobs SET queue_name = 'forgotten' WHERE status = 'todo'",
     "river": "UPDATE river_job SET queue = 'forgotten' WHERE state = 'available'",
     "solid_queue": "UPDATE solid_queue_scheduled_executions SET queue_name = 'forgotten'",
+    "symfony_messenger": "UPDATE messenger_messages SET queue_name = 'forgotten' WHERE delivered_at IS NULL",
     "tasks": "UPDATE tasks SET name = 'forgotten' WHERE status = 'queued'"}
 
 

@@ -16,6 +16,7 @@ WRITES = {
                 "queue = 'high'", None),
     "pgqueuer": ("status = 'picked', queue_manager_id = gen_random_uuid(), heartbeat = now()",
                  "queue_manager_id = gen_random_uuid(), heartbeat = now()", "priority = 9", None),
+    "symfony_messenger": ("delivered_at = timezone('UTC', now())", "delivered_at = delivered_at + interval '1 hour'", "queue_name = 'high'", None),
     "tasks": ("status = 'running', attempts = attempts + 1", "attempts = attempts + 1", "priority = 9", "status = 'done'")}
 
 

@@ -211,6 +211,11 @@ SOURCES = (
                              ELSE (SELECT status::text FROM pgqueuer_log WHERE job_id = %(id)s ORDER BY id DESC LIMIT 1) END
                    FROM pgqueuer WHERE id = %(id)s""",
         job_type="hold", needs_tag_url=True),
+    Declared(
+        "symfony_messenger", "messenger_messages",
+        find="""SELECT id FROM messenger_messages WHERE strpos(body, '"' || %(name)s || chr(92) || '";}') > 0""",
+        state="SELECT CASE WHEN delivered_at IS NULL THEN 'waiting' ELSE 'running' END FROM messenger_messages WHERE id = %(id)s",
+        job_type="Hold", has_slots=False, can_fail=False),
     Table(
         "tasks", "tasks",
         find="SELECT id FROM tasks WHERE name = %(name)s",

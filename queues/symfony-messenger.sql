@@ -1,0 +1,29 @@
+-- Preset for Symfony Messenger's Doctrine transport (https://symfony.com/doc/current/messenger.html).
+--
+-- The retry count is in the serialized message, and a death does not change it. A failed message needs
+-- stamps that SQL cannot write, so there is no Fail here. The queue "failed" is the usual failure
+-- transport, which no worker reads. An idle worker waits up to a minute for a notification, and only
+-- some releases have a trigger that sends one. The body is PHP's serialization with doubled backslashes,
+-- unless Symfony's serializer has put the class into the headers.
+--
+-- Releases: Symfony Messenger 5.4 and later
+-- Schema: public
+-- Table: messenger_messages
+-- Columns: messenger_messages id:integer body headers queue_name created_at available_at delivered_at
+-- Queue: queue_name
+-- Running: delivered_at IS NOT NULL
+-- Requeue: delivered_at = NULL
+-- Then: SELECT pg_catalog.pg_notify('messenger_messages', job.queue_name::text)
+-- Type: pg_catalog.replace(coalesce(substring(headers FROM '"type":"([^"]+)"'),
+-- Type: substring(body FROM 'Envelope.0message.";O:[0-9]+:."([^"]+)."')),
+-- Type: pg_catalog.repeat(pg_catalog.chr(92), 2), pg_catalog.chr(92))
+-- Waiting: delivered_at IS NULL AND queue_name <> 'failed'
+-- Due: available_at AT TIME ZONE 'UTC'
+-- Own-worker: NULL::text, delivered_at AT TIME ZONE 'UTC', NULL::timestamptz
+
+-- Section: notes
+-- Use a COMMAND such as: php bin/console messenger:consume async
+-- Timeout: Messenger still restarts a live message after redeliver_timeout (1 hour). Once every
+-- worker has --presume-dead, raise it above your longest message.
+-- Limitation: a death does not count toward max_retries, and ql3 moves no message to the failure
+-- transport. If that transport's queue_name is not "failed", exclude it with --waiting and --due.
