@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 
 #include "cli/findings/fates.hpp"
 #include "cli/findings/waiting.hpp"
@@ -62,6 +63,54 @@ Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
           {"checked", counts.oldest_check ? "seen alive " + oncall::ago(counts.oldest_check) : ""}};
 }
 
+bool is_healthy_queue(const findings::Report& report, const std::string& kind,
+                      const oncall::KindCounts& counts) {
+  const auto is_trouble = [&](const findings::Finding& each) {
+    return each.kind == kind && (each.needs_attention() || !each.id.empty() ||
+                                 each.severity == findings::Severity::fail);
+  };
+  return !counts.paused && !counts.unreadable && !counts.capped &&
+         std::ranges::none_of(report.findings, is_trouble);
+}
+
+// With a queue for each tenant, the healthy ones would bury the others.
+void add_kinds(const findings::Report& report, bool shows_each, Values& values) {
+  constexpr std::size_t cards_max = 10;
+  constexpr std::size_t oldest_shown_max = 20;
+  const bool summarizes = !shows_each && report.overview.kinds.size() > cards_max;
+  ValueList kinds;
+  std::int64_t healthy = 0;
+  std::map<std::string, std::int64_t> totals;
+  std::vector<oncall::Job> jobs;
+  for (const auto& [kind, counts] : report.overview.kinds) {
+    jobs.insert(jobs.end(), counts.oldest.begin(), counts.oldest.end());
+    if (!summarizes || !is_healthy_queue(report, kind, counts)) {
+      kinds.emplace_back(kind_values(kind, counts));
+      continue;
+    }
+    ++healthy;
+    for (const auto& [state, count] : counts.jobs) totals[state] += count;
+  }
+  if (summarizes) {
+    std::ranges::stable_sort(jobs, std::ranges::greater(), &oncall::Job::age);
+    jobs.resize(std::min(jobs.size(), oldest_shown_max));
+  }
+  ValueList oldest;
+  for (const oncall::Job& job : jobs) oldest.emplace_back(values_of(job));
+  ValueList cells;
+  for (const char* const state : oncall::job_states) {
+    const Value link = totals[state] > 0 ? Value(link_to("/jobs", {{"state", state}})) : false;
+    cells.emplace_back(
+        Values{{"state", state}, {"count", std::to_string(totals[state])}, {"link", link}});
+  }
+  values.insert({{"kinds", kinds},
+                 {"has_kinds", !report.overview.kinds.empty()},
+                 {"healthy", healthy > 0 ? Value(oncall::counted(healthy, "queue")) : false},
+                 {"healthy_counts", cells},
+                 {"oldest", oldest},
+                 {"has_oldest", !oldest.empty()}});
+}
+
 void add_latest_recoveries(stores::JobStores& stores, Values& values) {
   constexpr std::size_t recoveries_shown = 8;
   ValueList requeues;
@@ -104,23 +153,15 @@ Page overview_screen(const Visit& visit) {
     ValueList& list = each.id.empty() ? banners : problems;
     (each.needs_attention() ? list : others).emplace_back(problem_values(each, visit.dsn));
   }
-  ValueList kinds;
-  ValueList oldest;
-  for (const auto& [kind, counts] : overview.kinds) {
-    kinds.emplace_back(kind_values(kind, counts));
-    for (const oncall::Job& job : counts.oldest) oldest.emplace_back(values_of(job));
-  }
   Values values = {{"banners", banners},
                    {"problems", problems},
                    {"clear", is_clear},
                    {"findings", others},
                    {"assumptions", findings::assumptions_text(report.findings)},
                    {"has_findings", !others.empty()},
-                   {"kinds", kinds},
-                   {"oldest", oldest},
-                   {"has_oldest", !oldest.empty()},
                    {"notes", notes},
                    {"sees_dispatches", overview.sees_dispatches}};
+  add_kinds(report, visit.fields.find("all").has_value(), values);
   add_latest_recoveries(visit.stores, values);
   return {"overview", report.headline(), std::move(values)};
 }

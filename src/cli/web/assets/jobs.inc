@@ -2,7 +2,10 @@
 <h1>Jobs</h1>
 <form class="filters" action="/jobs">
   <label>Kind
-    <select name="kind">{{#kinds}}<option {{#selected}}selected{{/selected}}>{{name}}</option>{{/kinds}}</select>
+    <select name="kind">
+      <option value="">all</option>
+      {{#kinds}}<option {{#selected}}selected{{/selected}}>{{name}}</option>{{/kinds}}
+    </select>
   </label>
   <label>State
     <select name="state">
@@ -14,7 +17,9 @@
   <label>Id, worker or reason <input name="q" value="{{q}}"></label>
   <button>Filter</button>
 </form>
-{{#has_jobs}}
+{{#unreadable}}<div class="banner" role="alert"><b>Cannot list the jobs of</b> {{.}}</div>{{/unreadable}}
+{{#sections}}
+<h2>{{kind}}</h2>
 <form method="post" action="/confirm">
   {{#can_act}}
   <div class="bar actions">
@@ -44,8 +49,8 @@
     </tbody>
   </table>
 </form>
-{{/has_jobs}}
-{{^has_jobs}}<p class="card muted">No listed job matches.</p>{{/has_jobs}}
+{{/sections}}
+{{^sections}}<p class="card muted">No listed job matches.</p>{{/sections}}
 {{#omitted}}
 <p class="muted">Not listed: {{.}} with a live worker. Use the search box to open one by its id.</p>
 {{/omitted}}

@@ -43,7 +43,18 @@
   {{#fates}}<p class="waiting muted">Last 7 days: {{fates}}.</p>{{/fates}}
 </section>
 {{/kinds}}
-{{^kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/kinds}}
+{{#healthy}}
+<section class="card">
+  <div class="bar"><h3>{{healthy}} without a problem</h3><a class="end" href="/?all=1">Show each</a></div>
+  <div class="counts">
+    {{#healthy_counts}}
+    {{#link}}<a href="{{link}}" data-state="{{state}}"><b>{{count}}</b> {{state}}</a>{{/link}}
+    {{^link}}<span class="muted"><b>{{count}}</b> {{state}}</span>{{/link}}
+    {{/healthy_counts}}
+  </div>
+</section>
+{{/healthy}}
+{{^has_kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/has_kinds}}
 {{#notes}}<p class="muted">{{.}}</p>{{/notes}}
 {{#failed_checks}}<p class="card"><b>Failed installation check</b> {{.}}</p>{{/failed_checks}}
 
