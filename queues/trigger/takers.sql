@@ -1,5 +1,5 @@
 -- The sessions that have taken jobs, for "ql3 doctor". A short job leaves no other trace of its
--- worker. Recovery never reads this table. It is unlogged, so no publication includes it.
+-- worker. No verdict depends on this table. It is unlogged, so no publication includes it.
 CREATE UNLOGGED TABLE IF NOT EXISTS ql3_home.takers (
   id          text COLLATE "C" PRIMARY KEY,  -- the sessions of one tag share a row
   noted_at    timestamptz NOT NULL,
@@ -67,3 +67,10 @@ BEGIN
     NULL;
   END;
 END $$;
+
+-- For the wrapper, which records its worker's exit first where this is true. It calls this for every
+-- tenant's queue, so it must be cheap in a session that has not called it before.
+CREATE OR REPLACE FUNCTION ql3_home.incarnation_took(tag text) RETURNS boolean
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '100ms' AS $$
+SELECT EXISTS (SELECT FROM ql3_home.takers WHERE id = tag || '/' || session_user::text)
+$$;

@@ -83,15 +83,24 @@ std::vector<ReadyCheck> ask_ready(Connection& connection) {
   return checks;
 }
 
-std::string unreadiness(Connection& connection, std::string_view need, std::string_view excepted) {
-  std::string why;
+std::vector<ReadyCheck> obstacles_to(Connection& connection, std::string_view need,
+                                     std::string_view excepted) {
+  std::vector<ReadyCheck> obstacles;
   for (const ReadyCheck& each : ask_ready(connection)) {
     if (!each.forbids(need) || each.name == excepted) continue;
     // The extension's functions check what their guarantees need, so the work can start.
     if (each.name == skipped_checks) {
       log::warn("{} {}", each.detail, each.remedy);
-      continue;
+    } else {
+      obstacles.push_back(each);
     }
+  }
+  return obstacles;
+}
+
+std::string unreadiness(Connection& connection, std::string_view need, std::string_view excepted) {
+  std::string why;
+  for (const ReadyCheck& each : obstacles_to(connection, need, excepted)) {
     if (!why.empty()) why += "; ";
     why += fmt::format("{}: {} Remedy: {}", each.name, each.detail, each.remedy);
   }

@@ -29,9 +29,12 @@ struct ReadyCheck {
 // returns one failed check instead.
 std::vector<ReadyCheck> ask_ready(Connection& connection);
 
-// Why the database cannot do what `need` (recovery, dispatch) requires, as "check: remedy" for
-// each reason; empty when it can. `excepted` is a check whose answer comes better from elsewhere.
-// Throws StoreError.
+// The checks that keep the database from doing what `need` (recovery, dispatch) requires.
+// `excepted` is a check whose answer comes better from elsewhere. Throws StoreError.
+std::vector<ReadyCheck> obstacles_to(Connection& connection, std::string_view need,
+                                     std::string_view excepted = {});
+
+// The same as text, with each remedy; empty if there are none.
 std::string unreadiness(Connection& connection, std::string_view need,
                         std::string_view excepted = {});
 

@@ -1,6 +1,7 @@
 // The commands that ql3 prints to set up, change or repair a queue.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -30,6 +31,11 @@ std::string restart_advice(Party party, std::string_view kind);
 
 // The command with which the wrappers take the queue from a watcher, and a clause that says so.
 std::string handover_advice(std::string_view kind);
+
+// For a wrapper that registers with more queues than this, in several schemas.
+inline constexpr std::size_t queues_without_advice_max = 10;
+inline constexpr const char* schema_option_advice =
+    "if a worker serves only some schemas, pass --schema NAME to ql3 run for each of them";
 
 // For a feature or a login that the wrappers cannot serve.
 inline constexpr const char* takeover_advice =

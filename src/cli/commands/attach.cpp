@@ -221,7 +221,7 @@ Run declare_attach(CLI::App& app) {
     const auto kind = presets::attach_preset(options->database, queue, options->consent);
     if (!options->consent.dry_run) {
       Connection connection(connection_to(options->database));
-      watch::advise_after_setup(connection);
+      watch::advise_after_setup(connection, presets::detect_queues(connection));
       watch::warn_of_lost_dumps(connection);
     }
     const bool is_sound =

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/findings/finding.hpp"
+#include "cli/findings/paced.hpp"
 #include "cli/oncall/queue_facts.hpp"
 
 namespace ql3::cli::findings {
@@ -33,14 +34,12 @@ class Examiner {
  private:
   friend class Examination;
 
-  struct CountedWaiting {
-    inspect::Waiting waiting;
-    Clock::Time expires;
-  };
-
   oncall::QueueFacts& queue_;
   const ExaminerOptions options_;
-  std::map<std::string, CountedWaiting> counted_;  // guarded by the lock of `queue_`
+  // These are guarded by the lock of `queue_`.
+  std::map<std::string, Paced<inspect::Waiting>> counted_;
+  Paced<std::vector<Finding>> other_tenants_;
+  Paced<std::vector<Finding>> dispatch_refusals_;
 };
 
 }  // namespace ql3::cli::findings

@@ -10,6 +10,8 @@ namespace ql3::cli::findings {
 Finding damage_finding(const std::string& kind, const presets::Damage& damage,
                        const std::string& fix);
 
+Finding invalid_row_finding(const std::string& kind, const std::string& flaw);
+
 // The session of a notifier has this name, followed by the fault, while a message is undelivered.
 inline constexpr std::string_view notify_fault_prefix = "ql3 notify: ";
 

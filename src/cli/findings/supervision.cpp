@@ -1,12 +1,14 @@
 #include "cli/findings/supervision.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "cli/queue_db/registration.hpp"
 #include "cli/queue_db/script.hpp"
+#include "cli/queue_db/watchers.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/oncall/stores/shared_store.hpp"
 #include "client/store_error.hpp"
@@ -85,9 +87,13 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
   const watch::ScriptValues values = {{"home", source.schema},
                                       {"kind", fmt::format("'{}'", source.kind)},
                                       {"reports", stores::reports_of(source)}};
+  const std::string query =
+      fmt::format("{} UNION ALL SELECT 'unread', reason, age, NULL FROM ({}) AS fault",
+                  watcher_facts_query, watch::read_fault_query);
   const std::string script =
-      watch::set_local_role(source.owner) + watch::fill_script(watcher_facts_query, values);
+      watch::set_local_role(source.owner) + watch::fill_script(query, values);
   Supervision supervision;
+  oncall::Seconds failed_read;
   for (const Row& row : oncall::rows_of(watch::query_pinned(connection, script))) {
     const std::string fact = row[0];
     if (fact == "seen") supervision.seen = row.age(1);
@@ -97,7 +103,10 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
     if (fact == "kubernetes") supervision.has_pod_probe = true;
     if (fact == "host" && !source.by_wrappers()) supervision.hosts.insert(row[1]);
     if (fact == "worker") add_verdict(supervision, row[1], row[2], row[3]);
+    if (fact == "unread")
+      std::tie(supervision.read_fault, failed_read) = std::pair(row[1], row.age(2));
   }
+  if (failed_read) supervision.seen = failed_read;
   return supervision;
 }
 

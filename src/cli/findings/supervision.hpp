@@ -24,6 +24,7 @@ struct Supervision {
   bool has_custom_probe = false;
   bool has_pod_probe = false;
   std::string watcher_fault;    // why the latest watcher stopped working
+  std::string read_fault;       // why the running watcher cannot read the queue
   std::string notify_fault;     // why the latest message of --notify was not delivered
   std::set<std::string> hosts;  // short names of the hosts whose processes a probe sees
   std::vector<WorkerVerdict> verdicts;

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/findings/served_queues.hpp"
+#include "cli/findings/shared_wrappers.hpp"
 #include "cli/run/tag_url.hpp"
 #include "client/worker/names.hpp"
 
@@ -100,8 +100,11 @@ class WorkerExamination {
         if (is_probed && sight != Sight::unseen) report_named(queue, jobs.worker, sight);
       }
     }
-    if (findings_.empty()) report_deserted();
+    // A worker that a probe protects may be idle and have no session.
+    if (findings_.empty() && untagged_.empty()) findings_ = examine_deserted_queues(queues_);
     report_scheduled_runs();
+    for (Finding& each : examine_unused_queues(queues_, served_))
+      findings_.push_back(std::move(each));
     return std::move(findings_);
   }
 
@@ -128,19 +131,6 @@ class WorkerExamination {
     const Wrapper& latest = *std::ranges::min(all_wrappers_, {}, &Wrapper::age);
     if (const std::optional<Finding> finding = short_runs_of(latest, all_wrappers_)) {
       report(*finding, latest.tag, latest.host);
-    }
-  }
-
-  // A worker that a probe protects may be idle and have no session.
-  void report_deserted() {
-    if (!untagged_.empty()) return;
-    for (const SupervisedFleet& queue : queues_) {
-      if ((queue.fleet.wrappers.empty() && queue.fleet.takers.empty()) || !queue.running.empty())
-        continue;
-      const Finding finding =
-          warning("no_worker", "its last known worker has gone",
-                  "start a worker, unless this queue's workers run only on demand");
-      findings_.emplace_back(finding.of(queue.kind)).is_advisory = true;
     }
   }
 

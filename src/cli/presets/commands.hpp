@@ -8,6 +8,7 @@
 #include "cli/command.hpp"
 #include "cli/presets/install.hpp"
 #include "cli/presets/install_summary.hpp"
+#include "cli/presets/known_queues.hpp"
 #include "cli/readiness.hpp"
 
 namespace ql3::cli::presets {
@@ -73,10 +74,12 @@ struct DetachRequest {
   LockLimits locks;
 };
 
-// With `summary`, it only adds the queue to that. Returns the kind, if it has installed a queue.
+// With `summary`, it only adds the queue to that. With `known`, it updates those instead of
+// detecting the queues. Returns the kind, if it has installed a queue.
 std::optional<std::string> attach_preset(const DatabaseOptions& database,
                                          const AttachRequest& request, const Consent& consent,
-                                         InstallSummary* summary = nullptr);
+                                         InstallSummary* summary = nullptr,
+                                         KnownQueues* known = nullptr);
 
 // Throws std::invalid_argument if a database cannot have this many attached queues.
 void require_room_for(std::size_t queues);

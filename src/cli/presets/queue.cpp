@@ -1,6 +1,7 @@
 #include "cli/presets/queue.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cstdint>
 #include <stdexcept>
 
@@ -9,8 +10,20 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/table/installed.hpp"
+#include "core/limits.hpp"
 
 namespace ql3::cli::presets {
+
+namespace {
+
+// Ends with a hash of `whole`, which is FNV-1a because the name is stored.
+std::string shortened_name(const std::string& name, const std::string& whole, std::size_t length) {
+  std::uint32_t hash = 2166136261U;
+  for (const char each : whole) hash = (hash ^ static_cast<unsigned char>(each)) * 16777619U;
+  return fmt::format("{}_{:08x}", name.substr(0, length - 9), hash);
+}
+
+}  // namespace
 
 std::string Queue::home() const {
   return settings.own_schema ? own_schema_of(settings.kind) : schema;
@@ -18,11 +31,32 @@ std::string Queue::home() const {
 
 std::string own_schema_of(const std::string& kind) {
   constexpr std::size_t name_max = 63;
-  std::string name = "ql3_queue_" + kind;
-  if (name.size() <= name_max) return name;
-  std::uint32_t hash = 2166136261U;  // FNV-1a, because the name is stored
-  for (const char each : kind) hash = (hash ^ static_cast<unsigned char>(each)) * 16777619U;
-  return fmt::format("{}_{:08x}", name.substr(0, name_max - 9), hash);
+  const std::string name = "ql3_queue_" + kind;
+  return name.size() <= name_max ? name : shortened_name(name, kind, name_max);
+}
+
+// The names of tenants' schemas can be long, and differ only at their ends.
+std::string kind_in_schema(const std::string& kind, const std::string& schema, bool is_table,
+                           const std::set<std::string>& taken) {
+  std::string name = kind + "_";
+  for (const unsigned char each : schema) {
+    name += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(std::tolower(each)) : '_';
+  }
+  const std::size_t length = is_table ? table_kind_max : static_cast<std::size_t>(kind_max);
+  name = name.substr(0, length);
+  return taken.contains(name) ? shortened_name(name, schema, length) : name;
+}
+
+void offer_free_kinds(std::vector<Queue>& queues) {
+  std::set<std::string> taken;
+  for (const Queue& each : queues) {
+    if (each.installed_revision != 0) taken.insert(each.settings.kind);
+  }
+  for (Queue& each : queues) {
+    if (each.installed_revision != 0 || !taken.contains(each.settings.kind)) continue;
+    each.settings.kind =
+        kind_in_schema(each.preset.kind, each.schema, each.preset.declared.has_value(), taken);
+  }
 }
 
 Queue assumed_queue(const Preset& preset, const std::string& schema) {

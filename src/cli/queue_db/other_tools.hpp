@@ -21,10 +21,7 @@ std::vector<LostDump> find_lost_dumps(Connection& queue);
 
 void warn_of_lost_dumps(Connection& queue);
 
-// Logins that can take the queue's jobs, but whose wrappers use it only with --schema.
-std::vector<std::string> roles_that_need_schema(Connection& queue, const presets::Queue& attached);
-
-// Logs that option, and in a Rails application the line that keeps ql3 out of schema.rb.
-void advise_after_setup(Connection& queue);
+// Logs which workers need ql3 run --schema, and the settings that the schema tools need.
+void advise_after_setup(Connection& queue, const std::vector<presets::Queue>& queues);
 
 }  // namespace ql3::cli::watch

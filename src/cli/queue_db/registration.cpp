@@ -2,6 +2,7 @@
 #include "cli/queue_db/registration.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include <fmt/ranges.h>
@@ -58,7 +59,7 @@ WITH objects AS (
 SELECT n.nspname, pg_get_userbyid(owner), bool_or(name = 'ql3_watch_sources'),
        coalesce(max(substring(body FROM '-- Revision: ([0-9]{1,6})')::int), 1), count(*)
   FROM objects JOIN pg_namespace AS n ON n.oid = home
- WHERE pg_has_role(session_user, owner, 'MEMBER')
+ WHERE pg_has_role(session_user, owner, 'MEMBER') AND @schemas@
  GROUP BY 1, 2 HAVING bool_or(name <> 'ql3_watch_apply') ORDER BY 1)";
 
 // A schema with shared objects. The names are not quoted.
@@ -70,11 +71,17 @@ struct SharedHome {
   bool is_damaged = false;
 };
 
-std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles) {
+// In all schemas, or in one.
+std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles,
+                                     const std::string& schema = {}) {
   constexpr int objects_of_revision_1 = 6;
   constexpr int objects_of_revision_2 = 12;
   constexpr int objects_of_revision_3 = 13;
-  const Result rows = query_pinned(queue, shared_homes_query);
+  const std::string condition =
+      schema.empty() ? "true" : "n.nspname = " + presets::sql_literal(schema);
+  const Result rows =
+      query_pinned(queue, fill_script(shared_homes_query, {{"schemas", condition}}));
+  std::map<std::string, std::string> obstacle_of_owner;
   std::vector<SharedHome> homes;
   for (int row = 0; row < rows.rows(); ++row) {
     SharedHome home{std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
@@ -82,7 +89,9 @@ std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>
     const int wanted = home.revision == 2 ? objects_of_revision_2 : objects_of_revision_3;
     home.is_damaged = home.revision == 1 ? rows.integer(row, 4) != objects_of_revision_1
                                          : rows.integer(row, 4) < wanted;
-    const std::string obstacle = login_obstacle(queue, home.owner);
+    const auto [known, is_new] = obstacle_of_owner.try_emplace(home.owner);
+    if (is_new) known->second = login_obstacle(queue, home.owner);
+    const std::string& obstacle = known->second;
     if (obstacle.empty()) {
       homes.push_back(std::move(home));
     } else if (obstacles != nullptr) {
@@ -101,9 +110,9 @@ struct SharedPlace {
 
 // The objects belong to the view's owner, so that they outlive a login that is only its member.
 // An owner that cannot create a schema keeps them in the queue's.
-SharedPlace place_of(Connection& queue, SourceName source) {
-  for (const SourceName& known : registered_sources(queue)) {
-    if (known.kind != source.kind) continue;
+SharedPlace place_of(Connection& queue, SourceName source, std::span<const SourceName> registered) {
+  for (const SourceName& known : registered) {
+    if (known.kind != source.kind || known.schema.empty()) continue;
     source.schema = known.schema;
     source.owner = known.owner;
   }
@@ -126,16 +135,15 @@ SharedPlace place_of(Connection& queue, SourceName source) {
 }
 
 int installed_revision_in(Connection& queue, const std::string& schema) {
-  for (const SharedHome& home : shared_homes(queue, nullptr)) {
-    if (home.schema == schema) return home.revision;
-  }
-  return 0;
+  const std::vector<SharedHome> homes = shared_homes(queue, nullptr, schema);
+  return homes.empty() ? 0 : homes.front().revision;
 }
 
 // The shared tables describe the jobs of every source in their schema. A table is found by name,
 // because the login may lack USAGE on the schema of another source.
-std::string note_job_tables(Connection& queue, const SourceName& added, const SharedPlace& place) {
-  std::vector<SourceName> sources = registered_sources(queue);
+std::string note_job_tables(Connection& queue, const SourceName& added, const SharedPlace& place,
+                            std::span<const SourceName> registered) {
+  std::vector<SourceName> sources(registered.begin(), registered.end());
   std::erase_if(sources, [&](const SourceName& each) {
     return each.kind == added.kind || (each.schema != presets::sql_identifier(place.home) &&
                                        each.schema != presets::sql_identifier(place.schema));
@@ -177,9 +185,10 @@ void remove_shared(Connection& queue, const std::string& home, const std::string
 
 }  // namespace
 
-std::string registration_script(Connection& queue, const SourceName& source) {
+std::string registration_script(Connection& queue, const SourceName& source,
+                                std::span<const SourceName> registered) {
   require_safe_login(queue, source);
-  const SharedPlace place = place_of(queue, source);
+  const SharedPlace place = place_of(queue, source, registered);
   const int installed = installed_revision_in(queue, place.home);
   ScriptValues values = {
       {"home", presets::sql_identifier(place.home)},
@@ -205,7 +214,7 @@ std::string registration_script(Connection& queue, const SourceName& source) {
     note_tables("own_tables");
     add(presets::common_template("subscribers"));
     add(shared_privileges_script);
-    script += note_job_tables(queue, source, place);
+    script += note_job_tables(queue, source, place, registered);
     // An upgrade knows only the schema of the shared tables, and must still grant its use.
     if (place.home.starts_with("ql3_watch_")) values["schema_name"] = "''";
     add(presets::common_template("readers"));
@@ -223,10 +232,11 @@ COMMIT;
                               presets::sql_literal(source.transition), source.is_preset);
 }
 
-void register_source(Connection& queue, const SourceName& source) {
+void register_source(Connection& queue, const SourceName& source,
+                     std::span<const SourceName> registered) {
   // Running watchers lock the shared tables in several orders, so the script can deadlock.
   constexpr int tries_max = 5;
-  const std::string script = registration_script(queue, source);
+  const std::string script = registration_script(queue, source, registered);
   for (int tries = 1;; ++tries) {
     try {
       queue.run(script, act_limit);
@@ -238,11 +248,11 @@ void register_source(Connection& queue, const SourceName& source) {
 }
 
 bool would_move(Connection& queue, const SourceName& source) {
-  return presets::sql_identifier(place_of(queue, source).home) != source.schema;
+  return presets::sql_identifier(place_of(queue, source, {}).home) != source.schema;
 }
 
 std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
-  const SharedPlace place = place_of(queue, source);
+  const SharedPlace place = place_of(queue, source, registered_sources(queue));
   constexpr int last_revision_with_new_tables = 2;
   if (installed_revision_in(queue, place.home) >= last_revision_with_new_tables) return {};
   // Publications of a schema have a catalog only since PostgreSQL 15.
@@ -259,21 +269,23 @@ std::string publication_of_new_tables(Connection& queue, const SourceName& sourc
 }
 
 std::vector<SourceName> registered_sources(Connection& queue, std::vector<std::string>* obstacles) {
+  std::vector<SharedHome> homes = shared_homes(queue, obstacles);
+  std::erase_if(homes, [](const SharedHome& each) { return !each.has_sources; });
+  std::vector<OwnersQuery> queries;
+  queries.reserve(homes.size());
+  for (const SharedHome& home : homes) {
+    queries.push_back(
+        {home.owner, fmt::format("SELECT kind, relation, transition, is_preset, registration"
+                                 " FROM {}.ql3_watch_sources",
+                                 presets::sql_identifier(home.schema))});
+  }
   std::vector<SourceName> sources;
-  for (const SharedHome& home : shared_homes(queue, obstacles)) {
-    if (!home.has_sources) continue;
-    const std::string schema = presets::sql_identifier(home.schema);
-    const Result rows = query_pinned(
-        queue, set_local_role(home.owner) +
-                   fmt::format("SELECT kind, relation, transition, is_preset, registration"
-                               " FROM {}.ql3_watch_sources ORDER BY kind",
-                               schema));
-    for (int row = 0; row < rows.rows(); ++row) {
-      const auto text = [&](int column) { return std::string(rows.text(row, column)); };
-      if (!is_kind(text(0))) continue;
-      sources.push_back({text(0), schema, text(1), text(2), rows.boolean(row, 3), text(4),
-                         home.owner, home.revision, home.is_damaged});
-    }
+  for (const QueryRow& row : query_each(queue, queries, 5)) {
+    const SharedHome& home = homes.at(row.query);
+    const std::vector<std::string>& text = row.fields;
+    if (!is_kind(text[0])) continue;
+    sources.push_back({text[0], presets::sql_identifier(home.schema), text[1], text[2],
+                       text[3] == "t", text[4], home.owner, home.revision, home.is_damaged});
   }
   find_recovery_by_wrappers(queue, sources);
   return sources;

@@ -2,6 +2,7 @@
 // command find the control database of a queue that "ql3 watch" supervises.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -43,11 +44,13 @@ struct SourceName {
 };
 
 // One transaction, which can be repeated. It also upgrades and repairs the shared objects. Throws
-// StoreError if the login is too privileged for the source.
-std::string registration_script(Connection& queue, const SourceName& source);
+// StoreError if the login is too privileged for the source. `registered` are the present sources.
+std::string registration_script(Connection& queue, const SourceName& source,
+                                std::span<const SourceName> registered);
 
 // Runs that script.
-void register_source(Connection& queue, const SourceName& source);
+void register_source(Connection& queue, const SourceName& source,
+                     std::span<const SourceName> registered);
 
 // Whether that script would move the shared objects of a registered source to a schema of their
 // own.

@@ -1,5 +1,10 @@
 #include "cli/queue_db/script.hpp"
 
+#include <algorithm>
+#include <map>
+
+#include <fmt/ranges.h>
+
 #include "cli/command.hpp"
 #include "cli/presets/quoting.hpp"
 
@@ -12,6 +17,34 @@ Result query_pinned(Connection& connection, const std::string& statements) {
 
 std::string set_local_role(const std::string& role) {
   return role.empty() ? "" : "SET LOCAL ROLE " + presets::sql_identifier(role) + ";\n";
+}
+
+std::vector<QueryRow> query_each(Connection& connection, const std::vector<OwnersQuery>& queries,
+                                 int columns) {
+  // Each table takes locks from a pool that the whole server shares.
+  constexpr std::size_t group_size_max = 32;
+  std::map<std::string, std::vector<std::string>> branches;  // by owner
+  for (std::size_t at = 0; at < queries.size(); ++at) {
+    branches[queries[at].owner].push_back(
+        fmt::format("SELECT {}, * FROM ({}) AS found", at, queries[at].text));
+  }
+  std::vector<QueryRow> found;
+  for (const auto& [owner, all] : branches) {
+    for (std::span rest(all); !rest.empty();) {
+      const auto group = rest.first(std::min(rest.size(), group_size_max));
+      rest = rest.subspan(group.size());
+      const Result rows =
+          query_pinned(connection, fmt::format("{}{} ORDER BY 1, 2", set_local_role(owner),
+                                               fmt::join(group, " UNION ALL ")));
+      for (int row = 0; row < rows.rows(); ++row) {
+        QueryRow& added = found.emplace_back();
+        added.query = static_cast<std::size_t>(rows.integer(row, 0));
+        for (int at = 1; at <= columns; ++at) added.fields.emplace_back(rows.text(row, at));
+      }
+    }
+  }
+  std::ranges::stable_sort(found, {}, &QueryRow::query);
+  return found;
 }
 
 std::string without_escapes(std::string_view quoted) {

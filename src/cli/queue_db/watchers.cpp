@@ -21,6 +21,15 @@ std::string latest_report(Connection& queue, const SourceName& source) {
   return std::string(query_pinned(queue, set_local_role(source.owner) + query).text(0, 0));
 }
 
+std::string watchers_read_fault(Connection& queue, const SourceName& source) {
+  if (source.is_damaged || !source.is_shared()) return {};
+  const ScriptValues values = {{"reports", source.schema + ".ql3_watch_reports"},
+                               {"kind", fmt::format("'{}'", source.kind)}};
+  const Result fault =
+      query_pinned(queue, set_local_role(source.owner) + fill_script(read_fault_query, values));
+  return fault.rows() == 0 ? "" : std::string(fault.text(0, 0));
+}
+
 void require_no_watcher(Connection& queue, const std::string& kind) {
   for (const SourceName& source : registered_sources(queue)) {
     if (source.kind != kind) continue;

@@ -32,20 +32,23 @@ std::string change_as_owner(const SourceName& source) {
 void find_recovery_by_wrappers(Connection& queue, std::vector<SourceName>& sources) {
   if (sources.empty()) return;
   const Result tables = query_pinned(queue, recovery_tables_query);
+  std::vector<OwnersQuery> queries;
+  std::vector<std::string> names;
   for (int row = 0; row < tables.rows(); ++row) {
     // The login may run the code of the sources' owners, and of no other role.
     const std::string owner(tables.text(row, 2));
     if (std::ranges::count(sources, owner, &SourceName::owner) == 0) continue;
     const std::string prefix =
         fmt::format("{}.{}", presets::sql_identifier(tables.text(row, 0)), tables.text(row, 1));
-    const Result kinds = query_pinned(
-        queue,
-        set_local_role(owner) +
-            fmt::format("SELECT kind FROM {0}_recovery WHERE NOT {0}_is_attached(kind)", prefix));
+    names.push_back(prefix + "_recovery");
+    queries.push_back(
+        {owner,
+         fmt::format("SELECT kind FROM {0}_recovery WHERE NOT {0}_is_attached(kind)", prefix)});
+  }
+  for (const QueryRow& row : query_each(queue, queries, 1)) {
     for (SourceName& source : sources) {
-      if (kinds.rows() > 0 && source.kind == kinds.text(0, 0) && source.owner == owner) {
-        source.recovery = prefix + "_recovery";
-      }
+      if (source.kind == row.fields[0] && source.owner == queries.at(row.query).owner)
+        source.recovery = names.at(row.query);
     }
   }
 }

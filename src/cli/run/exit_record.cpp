@@ -51,18 +51,17 @@ ExitProgress record_exit_in(const IncarnationTable& listed, const Incarnation& e
 
 // A worker can crash on its fence before the wrapper has seen the stop. Its other queues must learn
 // of that stop before the exit, so that they spare its jobs too. Returns whether it was fenced.
-bool share_fence(Registry& registry, TableGroup tables) {
+bool share_fence(Registry& registry, TableGroup tables, bool is_fenced) {
   const auto ask_each = [&](const auto& ask) {
     for (const IncarnationTable& table : tables) {
       try {
-        if (table.trusted && table.has_stops) ask(table);
+        if (table.has_stops) ask(table);
       } catch (const StoreError& error) {
         // A queue that is damaged, or closed to this role, must not hold up the exit record.
         if (is_connection_failure(error)) throw;
       }
     }
   };
-  bool is_fenced = false;
   ask_each([&](const IncarnationTable& table) {
     is_fenced = is_fenced || (table.has_revision_6 && registry.is_fenced(table.name));
   });
@@ -74,19 +73,48 @@ bool share_fence(Registry& registry, TableGroup tables) {
   return true;
 }
 
-// `was_fenced` is given only for the wrapper's own worker.
+// Moves the queues in which the worker has taken jobs to the front, and returns their number.
+std::size_t put_used_first(Registry& registry, std::vector<IncarnationTable>& tables) {
+  const auto unused =
+      std::stable_partition(tables.begin(), tables.end(), [&](const IncarnationTable& table) {
+        try {
+          return tables.size() == 1 || registry.find_use(table);
+        } catch (const StoreError& error) {
+          if (is_connection_failure(error)) throw;
+          return false;
+        }
+      });
+  return static_cast<std::size_t>(unused - tables.begin());
+}
+
+// `was_fenced` is given only for the wrapper's own worker. With a hundred tenants on a busy server,
+// the time may not suffice for all queues, so those with its jobs come first.
 ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status,
                                     std::optional<Clock::Time> shutdown_until = {},
                                     std::atomic<bool>* was_fenced = nullptr) {
-  try {
+  const auto record_in = [&](TableGroup group) {
     ExitProgress least = ExitProgress::complete;
-    const std::vector<IncarnationTable> tables = registry.tables();
-    if (was_fenced != nullptr && share_fence(registry, tables)) *was_fenced = true;
-    for (const IncarnationTable& table : tables) {
-      if (!table.trusted) continue;
+    for (const IncarnationTable& table : group)
       least = std::min(least, record_exit_in(table, ended, registry, wait_status, shutdown_until));
-    }
     return least;
+  };
+  try {
+    std::vector<IncarnationTable> tables = registry.tables();
+    std::erase_if(tables, [](const IncarnationTable& table) { return !table.trusted; });
+    if (was_fenced == nullptr) return record_in(tables);
+    const std::size_t used_count = put_used_first(registry, tables);
+    const TableGroup used = TableGroup(tables).first(used_count);
+    const TableGroup others = TableGroup(tables).subspan(used_count);
+    if (share_fence(registry, used, *was_fenced)) *was_fenced = true;
+    ExitProgress in_used = record_in(used);
+    if (share_fence(registry, others, *was_fenced)) *was_fenced = true;
+    ExitProgress in_others = ExitProgress::complete;
+    for (const IncarnationTable& table : others) {
+      // The worker's sessions need a moment to end.
+      if (in_used != ExitProgress::complete) in_used = record_in(used);
+      in_others = std::min(in_others, record_in({&table, 1}));
+    }
+    return std::min(in_used, in_others);
   } catch (const StoreError& error) {
     return is_rejected_login(error) ? ExitProgress::rejected : ExitProgress::unrecorded;
   }

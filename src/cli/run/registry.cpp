@@ -134,9 +134,12 @@ std::vector<IncarnationTable> Registry::tables() {
     found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
                      result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
                      result.boolean(row, 7), result.boolean(row, 8), result.boolean(row, 9),
-                     result.boolean(row, 10), result.boolean(row, 11), result.boolean(row, 12)});
+                     result.boolean(row, 10), result.boolean(row, 11), result.boolean(row, 12),
+                     result.boolean(row, 13), std::string(result.text(row, 14))});
     seen_catalog_ = listed_catalog_ = result.text(row, 6);
   }
+  std::stable_partition(found.begin(), found.end(),
+                        [this](const IncarnationTable& each) { return used_.contains(each.name); });
   return found;
 }
 

@@ -30,6 +30,8 @@ struct IncarnationTable {
   bool has_revision_7 = false;   // wrappers can recover its jobs, and report lost candidates
   bool has_revision_8 = false;   // it has the quiet renewal
   bool has_revision_10 = false;  // it reports whether anything recovers its jobs
+  bool notes_takers = false;     // it tells cheaply whether a worker has taken a job
+  std::string queue_schema = {};
 };
 
 // Tables that are served in one transaction.
@@ -170,7 +172,9 @@ class Registry {
   // Whether the server sees this process's own socket, and not that of a proxy.
   virtual bool is_unproxied();
 
-  // These four are in registry_recovery.cpp.
+  // The rest are in registry_recovery.cpp.
+  // Whether the worker has taken a job in this queue. From then on, tables() lists it first.
+  bool find_use(const IncarnationTable& table);
   // The tables in which this wrapper has got the turn to recover jobs.
   std::vector<std::string> offer_recovery(TableGroup tables);
   Check recover(const std::string& table);
@@ -203,6 +207,7 @@ class Registry {
   int breaks_ = 0;
   // Table OIDs. A later change of owners, roles or the schema's name must not stop renewals.
   std::set<std::int64_t> trusted_;
+  std::set<std::string> used_;  // table names
   std::string listed_catalog_;
   std::string seen_catalog_;
 };

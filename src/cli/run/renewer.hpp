@@ -41,6 +41,7 @@ class Renewer {
   void report_shutdown();
   void report_failure(const StoreError& error, Clock::Time began);
   void list_tables();
+  void advise_on_many_queues();
   void forget_dropped(const std::vector<IncarnationTable>& existing);
   void enroll(const IncarnationTable& table);
   RenewalTerms renewal_terms(TableGroup group) const;
@@ -61,6 +62,7 @@ class Renewer {
   Clock::Time list_at_ = {};  // when to read the catalog again at the latest
   int listed_breaks_ = 0;     // a new connection may take another route
   bool will_freeze_;
+  bool has_advised_schema_ = false;
   bool is_pooled_ = false;
   bool is_unproxied_ = false;
   std::optional<StoreError> failure_;  // of a renewal in this round

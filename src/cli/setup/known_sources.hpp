@@ -16,4 +16,8 @@ std::optional<std::set<std::string>> kinds_of_extension(Connection& queue);
 // The registered sources, and one without a schema for each kind of the extension.
 std::vector<SourceName> known_sources(Connection& queue, const std::set<std::string>& attached);
 
+// The registration has a preset's documented names, which watchers of 1.1.0 expect. They are slower
+// than the objects behind them, and schema tools drop them.
+void bypass_aliases(Connection& connection, std::vector<SourceName>& sources);
+
 }  // namespace ql3::cli::watch

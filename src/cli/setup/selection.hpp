@@ -14,7 +14,8 @@ void check_selection(const SetupRequest& request);
 bool selects_one_table(const SetupRequest& request);
 
 // That table as it is installed, or else as it would be.
-presets::Queue selected_table(Connection& connection, const SetupRequest& request);
+presets::Queue selected_table(const std::vector<presets::Queue>& known,
+                              const SetupRequest& request);
 
 // Those of the detected queues that --kind, --preset and --schema select. With --preset, a kind
 // that no queue has becomes the name of a new one.

@@ -88,17 +88,6 @@ ColumnNames names_in(std::string_view option, const std::string& text) {
   return names;
 }
 
-std::vector<TableColumn> read_table_columns(Connection& connection, const TableName& table) {
-  const Result rows =
-      connection.query_script(fmt::format(table_columns_query, table.oid), table_catalog_limit);
-  std::vector<TableColumn> columns;
-  for (int row = 0; row < rows.rows(); ++row) {
-    const auto text = [&](int column) { return std::string(rows.text(row, column)); };
-    columns.push_back({text(0), text(1), text(2), text(3)});
-  }
-  return columns;
-}
-
 // A key that changes with the job's state would give one job several IDs. In a table that is
 // partitioned by status, taking a job is even a delete and an insert.
 std::vector<TableColumn> choose_key(Connection& connection, const TableName& table,
@@ -191,6 +180,17 @@ TableName find_table(Connection& connection, const std::string& spelled,
   }
   const auto text = [&](int column) { return std::string(rows.text(row, column)); };
   return {text(0), text(1), text(2), text(3)};
+}
+
+std::vector<TableColumn> read_table_columns(Connection& connection, const TableName& table) {
+  const Result rows =
+      connection.query_script(fmt::format(table_columns_query, table.oid), table_catalog_limit);
+  std::vector<TableColumn> columns;
+  for (int row = 0; row < rows.rows(); ++row) {
+    const auto text = [&](int column) { return std::string(rows.text(row, column)); };
+    columns.push_back({text(0), text(1), text(2), text(3)});
+  }
+  return columns;
 }
 
 void describe_table(Connection& connection, const TableName& name, JobTable& table) {

@@ -21,6 +21,8 @@ struct TableName {
 // Throws StoreError if there is none, and OptionError if there are several or it is no table.
 TableName find_table(Connection& connection, const std::string& spelled, const std::string& schema);
 
+std::vector<TableColumn> read_table_columns(Connection& connection, const TableName& table);
+
 // Chooses the key, and checks the options against the table's columns. The search path of
 // `table` is extended. Throws OptionError.
 void describe_table(Connection& connection, const TableName& name, JobTable& table);

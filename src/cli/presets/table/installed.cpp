@@ -78,6 +78,7 @@ std::optional<Queue> read_table_comment(std::string_view comment, std::string_vi
                          stored.at("table").get<std::string>(), queue.settings.table->options);
     stored.at("revision").get_to(queue.installed_revision);
     stored.at("schema").get_to(queue.schema);
+    queue.comment = comment;
     queue.attached_schema = queue.schema;
     queue.attached_table = queue.preset.table;
     queue.former_schemas = {queue.schema};

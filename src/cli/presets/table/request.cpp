@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <optional>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -22,9 +23,6 @@
 namespace ql3::cli::presets {
 
 namespace {
-
-// The kind is part of object names, which PostgreSQL cuts at 63 bytes.
-constexpr std::size_t table_kind_max = 32;
 
 std::string kind_from_name(const std::string& name) {
   std::string kind;
@@ -58,11 +56,11 @@ TableName declared_table(Connection& connection, const Preset& preset, const std
 }
 
 TableName requested_table(Connection& connection, const AttachRequest& request,
-                          const std::vector<Queue>& attached) {
+                          const std::vector<Queue>& known) {
   if (!request.table.name.empty())
     return find_table(connection, request.table.name, request.schema);
-  for (const Queue& each : attached) {
-    if (each.settings.kind != request.kind || each.owner.empty()) continue;
+  for (const Queue& each : known) {
+    if (!each.settings.table || each.settings.kind != request.kind || each.owner.empty()) continue;
     if (!request.schema.empty() && request.schema != each.schema) continue;
     return {each.table_oid, each.schema, each.preset.table, each.owner};
   }
@@ -74,14 +72,32 @@ TableName requested_table(Connection& connection, const AttachRequest& request,
       request.kind));
 }
 
+// Whether the schema $1 exists, or is now named $2. That has the note of note_table_kind().
+constexpr const char* schema_survives_query = R"(
+SELECT EXISTS (SELECT FROM pg_catalog.pg_namespace WHERE nspname = $1::name)
+       OR EXISTS (SELECT FROM pg_catalog.pg_proc AS f
+                    JOIN pg_catalog.pg_namespace AS n ON n.oid = f.pronamespace
+                   WHERE f.proname = 'ql3_watch_apply' AND n.nspname = $2::name
+                     AND pg_catalog.strpos(pg_catalog.obj_description(f.oid, 'pg_proc'),
+                                           $3::text) > 0))";
+
+// After a tenant's schema was dropped, the next table of that name is another tenant's.
+bool may_succeed(Connection& connection, const TableName& table, const Queue& lost) {
+  const Parameter parameters[] = {lost.schema, table.schema, "[" + lost.settings.kind + " "};
+  return connection.query(schema_survives_query, parameters, std::chrono::seconds(30))
+      .boolean(0, 0);
+}
+
 // The table's installation, or one that has lost its table and belongs to this table's owner.
-std::optional<Queue> installation_for(const TableName& table, const std::string& kind,
-                                      const std::vector<Queue>& attached) {
-  for (const Queue& each : attached) {
-    if (each.table_oid == table.oid) return each;
+std::optional<Queue> installation_for(Connection& connection, const TableName& table,
+                                      const std::string& kind, bool is_named,
+                                      const std::vector<Queue>& known) {
+  for (const Queue& each : known) {
+    if (each.settings.table && each.table_oid == table.oid) return each;
   }
-  for (const Queue& each : attached) {
-    if (each.owner.empty() && each.installer == table.owner && each.settings.kind == kind) {
+  for (const Queue& each : known) {
+    if (each.settings.table && each.owner.empty() && each.installer == table.owner &&
+        each.settings.kind == kind && (is_named || may_succeed(connection, table, each))) {
       return each;
     }
   }
@@ -89,17 +105,18 @@ std::optional<Queue> installation_for(const TableName& table, const std::string&
 }
 
 std::string kind_for_new_table(const AttachRequest& request, const TableName& table,
-                               const std::string& default_kind,
-                               const std::vector<Queue>& attached) {
-  const auto user_of = [&](const std::string& kind) {
-    return std::ranges::find_if(attached,
-                                [&](const Queue& each) { return each.settings.kind == kind; });
-  };
-  std::string kind = request.kind.empty() ? default_kind : request.kind;
-  if (request.kind.empty() && (user_of(kind) != attached.end() || is_reserved_kind(kind))) {
-    kind = kind_from_name(kind + "_" + table.schema);
+                               const std::string& default_kind, const std::vector<Queue>& known) {
+  std::set<std::string> taken;
+  for (const Queue& each : known) {
+    if (each.installed_revision != 0) taken.insert(each.settings.kind);
   }
-  if (const auto other = user_of(kind); other != attached.end()) {
+  std::string kind = request.kind.empty() ? default_kind : request.kind;
+  if (request.kind.empty() && (taken.contains(kind) || is_reserved_kind(kind))) {
+    kind = kind_in_schema(kind, table.schema, true, taken);
+  }
+  const auto other = std::ranges::find_if(
+      known, [&](const Queue& each) { return each.settings.table && each.settings.kind == kind; });
+  if (other != known.end()) {
     throw OptionError("--kind", fmt::format("{} belongs to table {}.{}; choose another", kind,
                                             other->schema, other->preset.table));
   }
@@ -109,17 +126,6 @@ std::string kind_for_new_table(const AttachRequest& request, const TableName& ta
                                             table_kind_max));
   }
   return kind;
-}
-
-// A declaration may name its table and schema.
-TableOptions declared_options(const Preset& preset, const TableName& table) {
-  TableOptions options = preset.declared.value_or(TableOptions());
-  const std::string schema = sql_identifier(table.schema);
-  for (std::string* text : {&options.requeue, &options.fail, &options.fail_when, &options.then}) {
-    *text = fill_script(*text,
-                        {{"table", schema + "." + sql_identifier(table.name)}, {"schema", schema}});
-  }
-  return options;
 }
 
 std::string without_catalog_names(std::string text) {
@@ -188,6 +194,16 @@ void require_outcome(const TableOptions& options, const AttachRequest& request) 
 
 }  // namespace
 
+TableOptions declared_options(const Preset& preset, const TableName& table) {
+  TableOptions options = preset.declared.value_or(TableOptions());
+  const std::string schema = sql_identifier(table.schema);
+  for (std::string* text : {&options.requeue, &options.fail, &options.fail_when, &options.then}) {
+    *text = fill_script(*text,
+                        {{"table", schema + "." + sql_identifier(table.name)}, {"schema", schema}});
+  }
+  return options;
+}
+
 TableOptions merged_options(TableOptions options, const TableRequest& request) {
   options.running = request.running.value_or(options.running);
   options.worker = request.worker.value_or(options.worker);
@@ -207,15 +223,15 @@ TableOptions merged_options(TableOptions options, const TableRequest& request) {
 }
 
 Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& request,
-                      std::string_view command) {
+                      std::string_view command, const std::vector<Queue>& known) {
   Connection connection(database);
-  const std::vector<Queue> attached = attached_tables(connection);
-  const TableName table = requested_table(connection, request, attached);
+  const TableName table = requested_table(connection, request, known);
   const Preset named = request.preset.empty() ? Preset() : load_preset(request.preset);
   const std::string default_kind = request.preset.empty() ? kind_from_name(table.name) : named.kind;
 
   Queue queue =
-      installation_for(table, request.kind.empty() ? default_kind : request.kind, attached)
+      installation_for(connection, table, request.kind.empty() ? default_kind : request.kind,
+                       !request.kind.empty(), known)
           .value_or(Queue());
   const bool is_new = queue.installed_revision == 0;
   std::string preset = is_new ? custom_table_preset : queue.preset.name;
@@ -226,7 +242,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   }
   qualify_stored_options(declared_options(queue.preset, table), description.options);
   if (!is_new && preset == queue.preset.name) queue.stored_options = description.options;
-  if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, attached);
+  if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, known);
   if (request.table.then.value_or(description.options.then) != description.options.then) {
     queue.new_statements.emplace_back("--then");
   }

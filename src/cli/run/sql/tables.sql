@@ -18,26 +18,29 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
        '_incarnation_shutdown' = ANY (suffixes), '_incarnation_fenced' = ANY (suffixes),
        '_incarnation_recover' = ANY (suffixes),
        '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes),
-       '_incarnation_obstacle' = ANY (suffixes)
+       '_incarnation_obstacle' = ANY (suffixes), '_incarnation_took' = ANY (suffixes), home.nspname
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
        SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
          FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
                       ('_incarnation_shutdown'), ('_incarnation_fenced'), ('_incarnation_recover'),
-                      ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle')) AS wanted (suffix)
+                      ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle'),
+                      ('_incarnation_took')) AS wanted (suffix)
         WHERE (SELECT true FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
        ) AS functions (suffixes)
  CROSS JOIN LATERAL (
-       SELECT s.oid, s.nspname FROM pg_catalog.pg_namespace AS s
-        WHERE s.oid = n.oid
-           OR 'ql3 leases of schema ' || s.nspname::text
-              = (SELECT description FROM pg_catalog.pg_description
-                  WHERE objoid = c.oid AND classoid = c.tableoid AND objsubid = 0)
-              AND EXISTS (SELECT FROM pg_catalog.pg_class AS r
-                           WHERE r.relnamespace = s.oid AND r.relowner = c.relowner)
+       SELECT * FROM (
+         SELECT n.oid, n.nspname
+          UNION ALL
+         SELECT s.oid, s.nspname FROM pg_catalog.pg_namespace AS s
+          WHERE s.nspname = (SELECT pg_catalog.substr(description, 22)::name FROM pg_catalog.pg_description
+                              WHERE objoid = c.oid AND classoid = c.tableoid AND objsubid = 0
+                                AND pg_catalog.starts_with(description, 'ql3 leases of schema '))
+            AND EXISTS (SELECT FROM pg_catalog.pg_class AS r
+                         WHERE r.relnamespace = s.oid AND r.relowner = c.relowner)) AS s
         ORDER BY s.oid = n.oid LIMIT 1) AS home
  WHERE c.relname ~ '^ql3[a-z0-9_]*_incarnations$' AND c.relkind = 'r' AND c.relpersistence <> 't'
    AND ($1::text[] IS NULL OR n.nspname::text = ANY ($1::text[])

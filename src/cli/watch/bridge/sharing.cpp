@@ -83,17 +83,18 @@ void end_reports() {
 }
 
 bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
-                   const std::string& cause) {
+                   const std::string& cause, Fault fault) {
   constexpr const char* statements = R"(
       UPDATE {0}.ql3_watch_reports SET stopped = true WHERE kind = '{1}' AND watcher = {2};
       INSERT INTO {0}.ql3_watch_reports
-      VALUES ('{1} fault', '', now(), true, NULL, NULL, 0, to_jsonb({3}::text))
+      VALUES ('{1} {4}', {5}, now(), true, NULL, NULL, 0, to_jsonb({3}::text))
           ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
   if (!source.is_shared()) return true;
   try {
     queue.call(Scope::shared(source),
                fmt::format(statements, source.schema, source.kind, presets::sql_literal(watcher),
-                           presets::sql_literal(cause)));
+                           presets::sql_literal(cause), fault == Fault::own ? "fault" : "unread",
+                           presets::sql_literal(fault == Fault::own ? "" : watcher)));
   } catch (const StoreError& error) {
     log_failed_exchange(source.kind, error);
     return !error.sqlstate().empty();
@@ -240,7 +241,12 @@ void Sharing::exchange_if_due(const std::vector<std::string>& kinds) {
 
 bool Sharing::announce_stop(const std::string& kind) {
   Share& share = current(kind);
-  const Recurring call = publication({&share}, true);
+  Recurring call = publication({&share}, true);
+  if (self_.publishes && !share.is_readable) {
+    call.add(
+        fmt::format("DELETE FROM {}.ql3_watch_reports WHERE kind = '{} unread' AND watcher = {}",
+                    share.source.schema, kind, call.argument(self_.name)));
+  }
   if (!share.source.is_shared() || call.is_empty()) return true;
   try {
     queue_.call(Scope::shared(share.source), call.plain_script());

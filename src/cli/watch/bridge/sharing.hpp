@@ -77,9 +77,14 @@ class Sharing {
 // that followed a fatal fault would show ql3 doctor a running watcher that has exited.
 void end_reports();
 
+enum class Fault : std::uint8_t {
+  own,  // of the watcher or its control database
+  read  // the watcher runs, and cannot read the queue
+};
+
 // Marks the watcher as stopped, and tells ql3 doctor why. Returns false if the queue's database did
 // not respond.
 bool publish_fault(Remote& queue, const SourceName& source, const std::string& watcher,
-                   const std::string& cause);
+                   const std::string& cause, Fault fault = Fault::own);
 
 }  // namespace ql3::cli::watch

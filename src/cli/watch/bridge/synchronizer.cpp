@@ -303,7 +303,10 @@ void Synchronizer::report_failure(Tracked& kind, const std::exception& cause) {
   if (self_.publishes && !is_brief && BootClock::now() >= kind.next_diagnosis) {
     kind.next_diagnosis = BootClock::now() + brief_failure_max;
     if (is_of_control) publish_fault(queue_, kind.source, self_.name, reason);
-    if (!is_of_control && !kind.is_unreachable) exit_if_owner_changed(kind);
+    if (!is_of_control && !kind.is_unreachable) {
+      exit_if_owner_changed(kind);
+      publish_fault(queue_, kind.source, self_.name, reason, Fault::read);
+    }
   }
   try {
     control(R"(

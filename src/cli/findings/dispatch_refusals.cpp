@@ -1,0 +1,67 @@
+#include "cli/findings/dispatch_refusals.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/oncall/query.hpp"
+#include "cli/readiness.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::findings {
+
+namespace {
+
+// Whether only this session has the value, and the callers that have another one of their own.
+constexpr const char* setting_origin_query = R"(
+WITH stored AS (
+  SELECT setrole, pg_catalog.lower(pg_catalog.split_part(entry, '=', 2)) AS value
+    FROM pg_catalog.pg_db_role_setting, pg_catalog.unnest(setconfig) AS entry
+   WHERE pg_catalog.starts_with(entry, $1::text || '=')
+     AND setdatabase IN (0::oid, (SELECT oid FROM pg_catalog.pg_database
+                                   WHERE datname = current_catalog)))
+SELECT source IN ('user', 'database user', 'client', 'session')
+       AND NOT EXISTS (SELECT FROM stored WHERE setrole = 0::oid AND value = setting),
+       (SELECT pg_catalog.string_agg(DISTINCT setrole::regrole::text, ', ')
+          FROM stored, pg_catalog.pg_proc AS f
+         WHERE value <> setting AND f.proname = 'ql3_dispatch_claim'
+           AND f.pronamespace = 'ql3'::regnamespace
+           AND pg_catalog.has_function_privilege(nullif(setrole, 0::oid), f.oid, 'EXECUTE'))
+  FROM pg_catalog.pg_settings WHERE name = $1::text)";
+
+std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& check) {
+  Finding finding = failure("dispatch_refused", check.detail, check.remedy).of("dispatch");
+  finding.title = "ql3 dispatch refuses every action";
+  // The check of a setting has that setting's name.
+  for (const oncall::Row& origin : oncall::fetch(control, setting_origin_query, {check.name})) {
+    // A login for monitoring is often read-only, which says nothing about the application's.
+    if (origin.flag(0)) return std::nullopt;
+    if (!origin.has(1)) continue;
+    // An application that is serializable by default gives its callers a setting of their own.
+    finding.severity = Severity::warn;
+    finding.title = "ql3 dispatch refuses the actions of any role but " + origin[1];
+  }
+  return finding;
+}
+
+}  // namespace
+
+std::vector<Finding> examine_dispatch_refusals(Connection& control) {
+  std::vector<Finding> found;
+  try {
+    const std::vector<ReadyCheck> checks = obstacles_to(control, "dispatch", "dispatch_halt");
+    // A standby has its own settings, and no caller uses it.
+    if (std::ranges::count(checks, "primary", &ReadyCheck::name) > 0) return {};
+    for (const ReadyCheck& check : checks) {
+      if (const auto finding = refusal_finding(control, check)) found.push_back(*finding);
+    }
+  } catch (const StoreError& error) {
+    if (error.sqlstate().empty()) throw;
+    found.push_back(failure("unreadable",
+                            fmt::format("cannot see whether dispatch is ready ({})", error.what()))
+                        .of("dispatch"));
+  }
+  return found;
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,93 @@
+#include "cli/queue_db/schema_tools.hpp"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "cli/log.hpp"
+#include "cli/presets/quoting.hpp"
+#include "cli/queue_db/script.hpp"
+#include "cli/remedy.hpp"
+
+namespace ql3::cli::watch {
+
+namespace {
+
+struct SchemaTool {
+  const char* name;
+  const char* table;  // which the tool creates in every database that it migrates
+  std::string_view purpose = {};
+  std::string_view place = {};
+  std::string_view setting = {};  // empty if it needs none
+  // No setting makes it leave ql3's tables alone in the queue's schema.
+  bool needs_own_schema = false;
+};
+
+// From 7.1 on, schema.rb has a create_schema for each schema, which fails if it exists. Rails has
+// no setting to leave out a schema or an extension, so this hides them from the adapter.
+constexpr const char* rails_initializer =
+    R"(require "active_record/connection_adapters/postgresql_adapter"; )"
+    "ActiveRecord::ConnectionAdapters::PostgreSQLAdapter.prepend(Module.new { "
+    "%i[schema_names tables extensions].each { |list| "
+    R"(define_method(list) { super().grep_v(/(^|\.)ql3(_|$)/) } } }))";
+
+// docs/6-reference/schema-tools.md has the same rows, and the releases that were tried.
+constexpr SchemaTool schema_tools[] = {
+    {.name = "Alembic",
+     .table = "alembic_version",
+     .purpose = "to keep Alembic's autogenerate from dropping ql3's tables, as it does with "
+                "include_schemas",
+     .place = "the call of context.configure() in env.py",
+     .setting = R"(include_name=lambda name, *_: not (name or "").startswith("ql3_"))"},
+    {.name = "Doctrine",
+     .table = "doctrine_migration_versions",
+     .purpose = "to keep Doctrine's schema commands from failing on ql3's tables",
+     .place = "config/packages/doctrine.yaml, under dbal",
+     .setting = R"(schema_filter: '~^(?!(.*\.)?ql3_)~')"},
+    {.name = "Drizzle",
+     .table = "__drizzle_migrations",
+     .purpose = "to keep drizzle-kit push from dropping ql3's views",
+     .place = "drizzle.config.ts",
+     .setting = "tablesFilter: ['!ql3_*']",
+     .needs_own_schema = true},
+    {.name = "MikroORM",
+     .table = "mikro_orm_migrations",
+     .purpose = "to keep MikroORM's schema generator from dropping ql3's tables",
+     .place = "mikro-orm.config.ts",
+     .setting = "schemaGenerator: { skipTables: [/^ql3_/] }"},
+    {.name = "Prisma", .table = "_prisma_migrations", .needs_own_schema = true},
+    {.name = "Rails",
+     .table = "ar_internal_metadata",
+     .purpose = "to keep ql3 out of Rails's schema.rb, where it breaks db:schema:load",
+     .place = "config/initializers/ql3.rb",
+     .setting = rails_initializer}};
+
+constexpr const char* present_tables_query = R"(
+SELECT DISTINCT relname FROM pg_class
+ WHERE relname = ANY ({}::name[]) AND EXISTS (SELECT FROM pg_proc WHERE proname ~ '^ql3_')
+ ORDER BY 1)";
+
+}  // namespace
+
+void advise_on_schema_tools(Connection& connection, const std::vector<presets::Queue>& queues) {
+  std::vector<std::string> tables;
+  for (const SchemaTool& tool : schema_tools) tables.emplace_back(tool.table);
+  const Result present = query_pinned(
+      connection, fmt::format(present_tables_query, presets::sql_literal(array_parameter(tables))));
+  const auto sharing = std::ranges::find_if(queues, [](const presets::Queue& each) {
+    return each.installed_revision != 0 && !each.settings.own_schema;
+  });
+  for (int row = 0; row < present.rows(); ++row) {
+    const SchemaTool& tool =
+        *std::ranges::find(schema_tools, present.text(row, 0), &SchemaTool::table);
+    if (!tool.setting.empty())
+      log::warn("{}, put this line in {}: {}", tool.purpose, tool.place, tool.setting);
+    if (!tool.needs_own_schema || sharing == queues.end()) continue;
+    log::warn(R"({} would drop ql3's objects in schema "{}"; to move them, run: {})", tool.name,
+              sharing->schema, printed_command("setup", "--objects own-schema"));
+  }
+}
+
+}  // namespace ql3::cli::watch
