@@ -48,6 +48,9 @@ class Page:
         self.environment = dict(
             os.environ, PATH=f"{self.directory}/bin:{os.environ['PATH']}", PGDATABASE=database, PGHOST=address["host"],
             PGPORT=str(address["port"]), PGUSER=address["user"], PGTZ="UTC", PGOPTIONS="-c client_min_messages=warning")
+        # The pages' commands must not reach the database of whoever runs them.
+        for variable in ("QL3_DSN", "DATABASE_URL"):
+            self.environment.pop(variable, None)
         self.psql = subprocess.Popen(["psql", "-X", "-q", "-P", "null=(null)"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                      stderr=subprocess.STDOUT, text=True, env=self.environment, cwd=self.directory)
 
