@@ -181,8 +181,7 @@ void add_relation_options(CLI::App& app, AttachOptions& into) {
   app.add_flag("--allow-slow", into.allow_slow, "accept a source without an index on lost_at");
 }
 
-// Stores the name of the first of `options` that is on the command line. The options themselves are
-// freed before the command runs.
+// Stores the name of the first of `options` that is on the command line.
 void note_first_given(std::span<CLI::Option* const> options, std::string& into) {
   for (CLI::Option* const option : options) {
     if (!option->get_envname().empty()) continue;

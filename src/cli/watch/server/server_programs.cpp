@@ -140,6 +140,9 @@ pid_t start_server_program(std::vector<std::string> command, int input, int outp
   for (std::string& word : command) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   variables.emplace_back("TZ=GMT");
+  // The allocator's settings, with which the tests poison freed memory.
+  if (const char* const tunables = std::getenv("GLIBC_TUNABLES"))
+    variables.push_back(std::string("GLIBC_TUNABLES=") + tunables);
   std::vector<char*> environment;
   environment.reserve(variables.size() + 1);
   for (std::string& variable : variables) environment.push_back(variable.data());
