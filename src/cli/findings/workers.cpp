@@ -17,11 +17,15 @@ namespace {
 
 // A worker that connects for each job is between two sessions most of the time.
 constexpr double departed_taker_seconds = 600;
-constexpr const char* wrap_fix = "start it with ql3 run --presume-dead 60s -- COMMAND";
 constexpr const char* name_fix = "start it with ql3 run, and put QL3_WORKER in its name";
 constexpr const char* same_login_fix = "set QL3_DSN to the worker's URL";
 constexpr const char* pooler_fix =
     "set application_name_add_host = 1 in PgBouncer, or pass --trust-pooler to ql3 run";
+
+std::string wrap_fix(const Fleet& fleet) {
+  return fmt::format("start it with ql3 run --presume-dead 60s{} -- COMMAND",
+                     fleet.tag_url.empty() ? "" : " --tag-url " + fleet.tag_url);
+}
 
 oncall::WorkerLabel label_of(const Taker& taker) {
   if (taker.worker.empty()) return {};
@@ -288,7 +292,8 @@ class WorkerExamination {
                            "protected for as long as ql3 can see its process or pod"});
     } else {
       findings_.push_back({Severity::warn, "probe_unconfirmed", queue.kind, worker.name,
-                           "runs without ql3 run, so its death may go unnoticed", wrap_fix});
+                           "runs without ql3 run, so its death may go unnoticed",
+                           wrap_fix(queue.fleet)});
     }
   }
 
@@ -314,7 +319,7 @@ class WorkerExamination {
                            fmt::format("took jobs {} without ql3 run (role \"{}\"{}){}",
                                        whole_seconds_ago(taker.age), taker.role, name,
                                        label.host.empty() ? "" : ", and ql3 cannot see it"),
-                           unless_recorder(wrap_fix, worker.queue->fleet)});
+                           unless_recorder(wrap_fix(worker.queue->fleet), worker.queue->fleet)});
     }
   }
 

@@ -61,7 +61,7 @@ std::vector<Attempt> find_attempts(Connection& connection, const std::string& se
 std::string meaning_of_standing(const std::string& standing) {
   if (standing == "claimed") return "the caller has not been permitted to send it yet";
   if (standing == "in flight") return "the caller has not reported a definite outcome yet";
-  if (standing == "overdue") return "the caller reported no definite outcome in time";
+  if (standing == "overdue") return "the caller reported an unknown outcome, or none in time";
   if (standing == "unknown") return "a check could not tell whether the action happened";
   if (standing == "conflict") return "its outcomes disagree, or it may have run twice";
   if (standing == "released") return "it had no effect, so the same key can be sent again";
@@ -81,6 +81,8 @@ std::string summary_of(const Attempt& attempt) {
   } else if (!attempt.awaited_check.empty()) {
     summary += fmt::format(" The external system may still act, so check it after {}.",
                            attempt.awaited_check);
+  } else if (attempt.standing == "in flight") {
+    summary += " It may still act, so record no failure until the attempt is overdue.";
   }
   return summary;
 }
@@ -94,7 +96,8 @@ std::vector<Suggestion> suggestions_for(const Attempt& attempt) {
   };
   std::vector<Suggestion> all;
   if (attempt.is_undecided()) all.push_back(record("succeeded", "succeeded"));
-  if (attempt.is_undecided() && attempt.awaited_check.empty()) {
+  // A failure invites a new request, which would repeat the action of a slow caller.
+  if (attempt.is_undecided() && attempt.awaited_check.empty() && attempt.standing != "in flight") {
     all.push_back(record("failed", "failed"));
     all.push_back(record("was never sent", "not_sent"));
   }
