@@ -14,7 +14,8 @@ SELECT o.*, n.nspname AS place,
         SELECT 'FUNCTION', oid, oid::regprocedure::text, proname, pronamespace, proowner,
                coalesce(proacl, acldefault('f', proowner)), prorettype = 'trigger'::regtype
           FROM pg_proc
-         WHERE proname = ANY (ql3_given.all_names()) OR starts_with(proname, 'ql3_home_incarnation_')
+         WHERE pronamespace = ANY (ARRAY(SELECT oid FROM pg_namespace WHERE nspname = ANY (ql3_given.places())))
+           AND (proname = ANY (ql3_given.all_names()) OR starts_with(proname, 'ql3_home_incarnation_'))
        ) AS o (type, oid, identity, name, namespace, owner, acl, is_trigger)
   JOIN pg_namespace AS n ON n.oid = o.namespace
  CROSS JOIN LATERAL (

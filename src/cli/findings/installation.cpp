@@ -53,6 +53,12 @@ constexpr const char* schema_names_query =
     "SELECT name, quote_ident(name), quote_ident({1}), quote_ident(('ql3_watch_' || name)::name)"
     " FROM (SELECT ({0})[1]) AS given (name)";
 
+// Those in which only their owner can create objects.
+constexpr const char* closed_schemas_query = R"(
+SELECT nspname, pg_get_userbyid(nspowner) FROM pg_namespace
+ WHERE NOT EXISTS (SELECT FROM aclexplode(nspacl)
+                    WHERE privilege_type = 'CREATE' AND grantee <> nspowner))";
+
 void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& queue,
                           std::vector<Finding>& found) {
   // These schemas were on the path in earlier releases, and stay there.
@@ -119,10 +125,15 @@ Finding lost_grants_finding(const std::string& kind, const presets::LostGrants& 
 // Gathers one remedy for all schemas, because a part of it would leave the hole open.
 class OpenSchemas {
  public:
-  explicit OpenSchemas(Connection& connection) : connection_(connection) {}
+  explicit OpenSchemas(Connection& connection) : connection_(connection) {
+    const Result rows = watch::query_pinned(connection, closed_schemas_query);
+    for (int row = 0; row < rows.rows(); ++row)
+      closed_.emplace(presets::sql_identifier(rows.text(row, 0)), rows.text(row, 1));
+  }
 
   // `schema` is quoted. `own_schema` is where its objects belong, or empty for ql3_watch_*.
   void check(const std::string& schema, const std::string& owner, const std::string& own_schema) {
+    if (closed_.contains({schema, owner})) return;
     const Result names = watch::query_pinned(
         connection_,
         fmt::format(schema_names_query, watch::name_parts(schema), presets::sql_literal(owner)));
@@ -158,6 +169,7 @@ class OpenSchemas {
 
  private:
   Connection& connection_;
+  std::set<std::pair<std::string, std::string>> closed_;  // quoted schemas, with their owners
   std::string text_;
   std::set<std::string> creations_;
   std::set<std::string> granted_;  // ql3's own schemas

@@ -27,7 +27,7 @@ SELECT entry[1], entry[2]
 SELECT substring(s.prosrc FROM '"kind": ?"([a-z0-9_]+)"'),
        substring(s.prosrc FROM '"preset": ?"([a-z0-9_-]+)"')
   FROM pg_proc AS s JOIN pg_proc AS requeue USING (pronamespace, proowner)
- WHERE s.proname ~ '^ql3_.*_settings$' AND pg_has_role(proowner, 'MEMBER')
+ WHERE s.proname LIKE 'ql3!_%!_settings' ESCAPE '!' AND pg_has_role(proowner, 'MEMBER')
    AND requeue.proname = (left(s.proname, -length('settings')) || 'requeue')::name
  ORDER BY 1)sql";
 

@@ -15,7 +15,8 @@ namespace {
 constexpr const char* recovery_tables_query = R"(
 SELECT n.nspname, left(c.relname, -length('_recovery')), pg_get_userbyid(c.relowner)
   FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
- WHERE c.relname ~ '^ql3_[a-z0-9_]+_recovery$' AND c.relkind = 'r' AND c.relpersistence = 'p'
+ WHERE c.relname LIKE '%recovery' AND c.relname ~ '^ql3_[a-z0-9_]+_recovery$'
+   AND c.relkind = 'r' AND c.relpersistence = 'p'
    AND pg_relation_size(c.oid) > 0
    AND EXISTS (SELECT FROM pg_proc
                 WHERE proname = (left(c.relname, -length('_recovery')) || '_is_attached')::name

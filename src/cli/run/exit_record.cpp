@@ -28,6 +28,12 @@ constexpr std::chrono::seconds outage_exit_wait{30};
 
 enum class ExitProgress { rejected, unrecorded, unreleased, complete };
 
+// What is known of the wrapper's own exit while its record is being written.
+struct OwnExit {
+  std::atomic<bool> was_fenced = false;
+  std::atomic<bool> has_reached_jobs = false;  // it is in the queues that the worker has used
+};
+
 ExitProgress record_exit_in(const IncarnationTable& listed, const Incarnation& ended,
                             Registry& registry, int wait_status,
                             std::optional<Clock::Time> shutdown_until) {
@@ -87,11 +93,11 @@ std::size_t put_used_first(Registry& registry, std::vector<IncarnationTable>& ta
   return static_cast<std::size_t>(unused - tables.begin());
 }
 
-// `was_fenced` is given only for the wrapper's own worker. With a hundred tenants on a busy server,
+// `own` is given only for the wrapper's own worker. With a hundred tenants on a busy server,
 // the time may not suffice for all queues, so those with its jobs come first.
 ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry, int wait_status,
                                     std::optional<Clock::Time> shutdown_until = {},
-                                    std::atomic<bool>* was_fenced = nullptr) {
+                                    OwnExit* own = nullptr) {
   const auto record_in = [&](TableGroup group) {
     ExitProgress least = ExitProgress::complete;
     for (const IncarnationTable& table : group)
@@ -101,13 +107,14 @@ ExitProgress record_exit_everywhere(const Incarnation& ended, Registry& registry
   try {
     std::vector<IncarnationTable> tables = registry.tables();
     std::erase_if(tables, [](const IncarnationTable& table) { return !table.trusted; });
-    if (was_fenced == nullptr) return record_in(tables);
+    if (own == nullptr) return record_in(tables);
     const std::size_t used_count = put_used_first(registry, tables);
     const TableGroup used = TableGroup(tables).first(used_count);
     const TableGroup others = TableGroup(tables).subspan(used_count);
-    if (share_fence(registry, used, *was_fenced)) *was_fenced = true;
+    if (share_fence(registry, used, own->was_fenced)) own->was_fenced = true;
     ExitProgress in_used = record_in(used);
-    if (share_fence(registry, others, *was_fenced)) *was_fenced = true;
+    if (!used.empty() && in_used >= ExitProgress::unreleased) own->has_reached_jobs = true;
+    if (share_fence(registry, others, own->was_fenced)) own->was_fenced = true;
     ExitProgress in_others = ExitProgress::complete;
     for (const IncarnationTable& table : others) {
       // The worker's sessions need a moment to end.
@@ -177,7 +184,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   const bool is_kept = !handed_over && state.note_exit(end.wait_status);
 
   std::atomic<ExitProgress> progress = ExitProgress::unrecorded;
-  std::atomic<bool> was_fenced = false;
+  OwnExit own;
   std::atomic<bool> is_locked_out = false;
   const Clock::Length run_time = BootClock::now() - launch.self.started;
   // Connecting and resolving a host name cannot be interrupted, so this runs on a thread.
@@ -188,7 +195,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     for (Milliseconds delay(10);; delay = std::min(delay * 2, Milliseconds(250))) {
       progress = handed_over ? give_up_leases(registry)
                              : record_exit_everywhere(launch.self, registry, end.wait_status,
-                                                      end.shutdown_until, &was_fenced);
+                                                      end.shutdown_until, &own);
       if (progress == ExitProgress::complete || progress == ExitProgress::rejected) break;
       if (progress == ExitProgress::unrecorded && !retry) break;
       std::this_thread::sleep_for(delay);
@@ -203,6 +210,9 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
 
   if (progress >= ExitProgress::unreleased) {
     state.remove();
+  } else if (own.has_reached_jobs) {
+    log::warn("recorded the exit of {} in the queues that it has used, but not in all others",
+              launch.self.tag);
   } else {
     log::warn("could not record the exit of {}: {}{}", launch.self.tag,
               progress == ExitProgress::rejected ? "the login was rejected"
@@ -213,7 +223,7 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
     log::warn("sessions of {} may still be active; another wrapper will release its jobs",
               launch.self.tag);
   }
-  const bool needs_restart = end.needs_restart || (was_fenced && !end.shutdown_until);
+  const bool needs_restart = end.needs_restart || (own.was_fenced && !end.shutdown_until);
   if (progress == ExitProgress::complete && !handed_over) {
     const bool has_finished =
         (end.wait_status == 0 || is_locked_out) && !end.shutdown_until && !needs_restart;

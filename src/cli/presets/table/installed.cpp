@@ -22,12 +22,13 @@ namespace {
 
 constexpr auto installed_tables_limit = std::chrono::seconds(30);
 
+// Each queue has some 200 functions, on which a regular expression would be far slower.
 constexpr const char* table_comments_query = R"(
 SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT n.nspname, f.proname, pg_get_userbyid(f.proowner), d.description
   FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = f.pronamespace
   JOIN pg_description AS d ON d.objoid = f.oid AND d.classoid = f.tableoid
- WHERE f.proname ~ '^ql3_.*_(requeue|taken)$' AND n.nspname !~ '^pg_'
+ WHERE (f.proname LIKE 'ql3%requeue' OR f.proname LIKE 'ql3%taken') AND n.nspname !~ '^pg_'
    AND strpos(d.description, '"job_table"') > 0
  ORDER BY 1, 2)";
 

@@ -67,7 +67,6 @@ void add_setting_words(const Queue& queue, std::vector<std::string>& words) {
       "--last-attempt-delay " + time(settings.last_attempt_delay));
   add(settings.result_wait && queue.preset.form == Form::column,
       "--result-wait " + time(settings.result_wait.value_or(Milliseconds(0))));
-  add(settings.spare_deploys == true, "--spare-deploys");
   add(settings.spare_deploys == false, "--no-spare-deploys");
   add(!settings.has_fence, "--no-fence");
   add(!settings.own_schema, "--objects queue-schema");
