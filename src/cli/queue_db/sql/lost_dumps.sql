@@ -1,9 +1,10 @@
 -- The logins that could run pg_dump but for ql3's tables, each with the statements that fix that.
 WITH relations AS MATERIALIZED (
   SELECT c.oid, c.relnamespace, e.extname,
-         e.extname IS NOT NULL OR starts_with(c.relname, 'ql3_') AND EXISTS (
-           SELECT FROM pg_proc WHERE pronamespace = c.relnamespace AND starts_with(proname, 'ql3_')
-         ) AS is_ours
+         e.extname IS NOT NULL OR starts_with(c.relname, 'ql3_') AND c.relnamespace = ANY (ARRAY(
+           -- Just after the setup of many queues, the statistics could make a correlated search look cheap.
+           SELECT DISTINCT pronamespace FROM pg_proc WHERE starts_with(proname, 'ql3_')
+         )) AS is_ours
     FROM pg_class AS c
     JOIN pg_namespace AS n ON n.oid = c.relnamespace
     LEFT JOIN pg_depend AS d ON (d.classid, d.objid, d.deptype) = (c.tableoid, c.oid, 'e')
