@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from release import build_cli, output
-from suite import needs_failed_state, needs_slots, only, only_tables, scenario, until
+from suite import in_old_releases, needs_failed_state, needs_slots, only, only_tables, scenario, until
 from suite.sessions import SessionWorker
 from tap import ROOT
 from wrapped import PROGRAM
@@ -12,7 +12,7 @@ from wrapped import PROGRAM
 from scenarios import spread
 
 
-@scenario(only_tables, extended=True)
+@scenario(only_tables, in_old_releases, extended=True)
 def attached_table(site):
     site.execute(build_cli("dcc9155"), "attach", *site.source.attach_options, "--install-only", "--yes")
     site.add("first", "before", "shared", "after")

@@ -89,6 +89,10 @@ def needs_slots(source, _):
     return None if source.has_slots else "a worker runs one job at a time"
 
 
+def in_old_releases(source, _):
+    return "its preset is newer than the release that this starts from" if source.kind == "symfony_messenger" else None
+
+
 def needs_failed_state(source, _):
     return None if source.can_fail else "ql3 cannot fail this source's jobs"
 
