@@ -9,7 +9,8 @@ import sys
 import procrastinate
 
 what, *words = sys.argv[1:]
-connector = procrastinate.PsycopgConnector(kwargs={"application_name": f"{socket.gethostname()}:{os.getpid()}"})
+name = os.environ.get("PGAPPNAME") or f"{socket.gethostname()}:{os.getpid()}"  # "ql3 run" sets the former
+connector = procrastinate.PsycopgConnector(kwargs={"application_name": name})
 app = procrastinate.App(connector=connector)
 
 
