@@ -16,9 +16,9 @@ namespace {
 constexpr const char* counterpart_query = R"(
 SELECT pg_catalog.quote_ident(n.nspname::text) FROM pg_catalog.pg_namespace AS n
  WHERE n.nspname = $1::name AND EXISTS (
-         SELECT FROM pg_catalog.pg_class WHERE relname = $2::name AND relnamespace = n.oid
-         UNION ALL SELECT FROM pg_catalog.pg_proc WHERE proname = $2::name AND pronamespace = n.oid
-         UNION ALL SELECT FROM pg_catalog.pg_type WHERE typname = $2::name AND typnamespace = n.oid))";
+   SELECT FROM pg_catalog.pg_class WHERE relname = $2::name AND relnamespace = n.oid
+   UNION ALL SELECT FROM pg_catalog.pg_proc WHERE proname = $2::name AND pronamespace = n.oid
+   UNION ALL SELECT FROM pg_catalog.pg_type WHERE typname = $2::name AND typnamespace = n.oid))";
 
 constexpr const char* spelled_table_query = "SELECT pg_catalog.format('%I.%I', $1::text, $2::text)";
 
