@@ -204,12 +204,12 @@ def printed_options_spare_a_table(site):
     site.attach(*shlex.split(re.search(r"--requeue .* --max-deaths \d+", said)[0]))
     site.ok("raise the job's limit" not in site.attach(), "the advice is not repeated")
     site.add("long")
-    site.sql("UPDATE tasks SET max_attempts = 2")
+    site.sql("UPDATE tasks SET attempts = 1, max_attempts = 2")
     for name in "abc":
         deploy(site, name)
     site.hold("last", "long")
     site.finish("long")
-    site.same(site.starts("long"), [*"abc", "last"], "a job with two attempts survives three deploys")
+    site.same(site.starts("long"), [*"abc", "last"], "a job in its last attempt survives three deploys")
 
 
 @scenario(ci=["procrastinate"], extended=True)

@@ -51,9 +51,12 @@ std::string sparing_note(const AttemptColumns& columns, const Settings& settings
       "give it back.",
       columns.counter);
   if (columns.limit.empty()) return text + " Permit enough attempts for that.\n";
-  const std::string is_last = options.fail_when.empty()
-                                  ? fmt::format("{} >= {}", columns.counter, columns.limit)
-                                  : options.fail_when;
+  // Each requeue then leaves an attempt, so only a job that must not run twice has a last one.
+  // Another condition of the user's may protect more than that.
+  const bool is_plain =
+      options.fail_when.empty() ||
+      options.fail_when == fmt::format("{} >= {}", columns.counter, columns.limit);
+  const std::string is_last = is_plain ? columns.limit + " = 1" : options.fail_when;
   return text +
          fmt::format(
              " These options raise the job's limit at each requeue. That spares crashes too,\n"
