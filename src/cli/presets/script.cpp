@@ -59,8 +59,13 @@ DO $$ BEGIN
 END $$;
 )";
 
+// DROP TRIGGER needs the strongest lock. If the setup held a weaker one while it waited for that,
+// a worker that has read the table and then writes it would get a deadlock at once.
 constexpr std::string_view lock_if_in_use = R"(DO $$ BEGIN
-  IF current_setting('ql3_preset.locked_at') <> '' THEN
+  IF EXISTS (SELECT FROM pg_trigger
+              WHERE tgrelid = '@table@'::regclass AND starts_with(tgname, 'ql3_')) THEN
+    LOCK TABLE @table@ IN ACCESS EXCLUSIVE MODE;
+  ELSIF current_setting('ql3_preset.locked_at') <> '' THEN
     LOCK TABLE @table@ IN SHARE ROW EXCLUSIVE MODE;
   END IF;
 END $$;
