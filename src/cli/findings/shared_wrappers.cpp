@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/presets/quoting.hpp"
 #include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
@@ -42,6 +43,34 @@ std::vector<Finding> examine_deserted_queues(std::span<const SupervisedFleet> qu
     found.push_back(std::move(finding));
   }
   return found;
+}
+
+// A new tenant is easily forgotten in a wrapper's --schema.
+void report_missed_queues(std::span<const SupervisedFleet> queues, std::vector<Finding>& findings) {
+  std::map<std::string, const Wrapper*> live;
+  for (const SupervisedFleet& queue : queues) {
+    for (const Wrapper& each : queue.fleet.wrappers) {
+      if (each.is_live) live.try_emplace(each.tag, &each);
+    }
+  }
+  for (const SupervisedFleet& queue : queues) {
+    std::set<std::string> seen;
+    for (const Wrapper& each : queue.fleet.wrappers) seen.insert(each.tag);
+    for (const Taker& taker : queue.fleet.takers) {
+      const auto known = live.find(tag_in(taker.name));
+      if (known == live.end() || !seen.insert(known->first).second) continue;
+      const Wrapper& wrapper = *known->second;
+      const std::string name = fmt::format("{}:{}", wrapper.host, wrapper.pid);
+      std::erase_if(findings, [&](const Finding& each) {
+        return each.severity == Severity::ok && each.kind == queue.kind &&
+               (each.subject == wrapper.host || each.subject == name);
+      });
+      findings.push_back(
+          {Severity::fail, "wrapper_elsewhere", queue.kind, name,
+           "took jobs, but its wrapper has registered only with other queues",
+           fmt::format("add --schema {} to its ql3 run", presets::shell_word(queue.fleet.schema))});
+    }
+  }
 }
 
 std::vector<Finding> examine_unused_queues(std::span<const SupervisedFleet> queues,

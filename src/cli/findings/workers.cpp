@@ -107,6 +107,7 @@ class WorkerExamination {
     // A worker that a probe protects may be idle and have no session.
     if (findings_.empty() && untagged_.empty()) findings_ = examine_deserted_queues(queues_);
     report_scheduled_runs();
+    report_missed_queues(queues_, findings_);
     for (Finding& each : examine_unused_queues(queues_, served_))
       findings_.push_back(std::move(each));
     return std::move(findings_);

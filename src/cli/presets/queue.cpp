@@ -43,7 +43,7 @@ std::string kind_in_schema(const std::string& kind, const std::string& schema, b
     name += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(std::tolower(each)) : '_';
   }
   const std::size_t length = is_table ? table_kind_max : static_cast<std::size_t>(kind_max);
-  name = name.substr(0, length);
+  name.resize(std::min(name.size(), length));
   return taken.contains(name) ? shortened_name(name, schema, length) : name;
 }
 
