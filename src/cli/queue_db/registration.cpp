@@ -103,7 +103,7 @@ std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>
 
 // Where a source's shared objects belong. The names are not quoted.
 struct SharedPlace {
-  std::string schema;  // gets aliases, unless it is the home
+  std::string schema;  // may get aliases, unless it is the home
   std::string home;
   std::string owner;
 };
@@ -190,6 +190,7 @@ std::string registration_script(Connection& queue, const SourceName& source,
   require_safe_login(queue, source);
   const SharedPlace place = place_of(queue, source, registered);
   const int installed = installed_revision_in(queue, place.home);
+  const int installed_beside_queue = installed_revision_in(queue, place.schema);
   ScriptValues values = {
       {"home", presets::sql_identifier(place.home)},
       {"home_name", presets::sql_literal(place.home)},
@@ -197,8 +198,7 @@ std::string registration_script(Connection& queue, const SourceName& source,
       {"schema_name", presets::sql_literal(place.schema)},
       {"prefix", "ql3_watch"},
       {"revision", std::to_string(shared_revision)},
-      {"installed_revision",
-       std::to_string(std::max(installed, installed_revision_in(queue, place.schema)))}};
+      {"installed_revision", std::to_string(std::max(installed, installed_beside_queue))}};
   std::string script = registration_start + set_local_role(place.owner);
   const auto add = [&](std::string_view text) { script += "\n" + fill_script(text, values); };
   const auto note_tables = [&](const char* setting) {
@@ -210,7 +210,10 @@ std::string registration_script(Connection& queue, const SourceName& source,
     if (is_separate) add(shared_move_script);
     note_tables("old_tables");
     add(shared_objects_script);
-    if (is_separate) add(shared_aliases_script);
+    // Only a watcher ever had its tables under those names. django-tenants and Apartment cannot
+    // clone a schema with the aliases, because they replace "SCHEMA." in ql3_watch_SCHEMA too.
+    if (is_separate && (!source.by_wrappers() || installed_beside_queue > 0))
+      add(shared_aliases_script);
     note_tables("own_tables");
     add(presets::common_template("subscribers"));
     add(shared_privileges_script);

@@ -24,7 +24,9 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
   const std::string place = describe_database(queue);
   if (!refusal.empty() && request.is_standalone) {
     const char* const hint =
-        request.kinds.empty() ? "To leave that queue out, name the others with --kind." : "";
+        request.kinds.empty()
+            ? "Detach that queue if it is gone, or leave it out by naming the others with --kind."
+            : "";
     throw StoreError("55000", {"cannot set up " + refusal, "", hint});
   }
   if (!refusal.empty()) {
