@@ -8,6 +8,6 @@ namespace ql3::cli {
 
 // Runs until a signal, and returns the exit code. `options` has one queue's database, which is also
 // in `dsns` if a kind is attached to its extension.
-int report_only(const SuperviseOptions& options);
+int report_only(SuperviseOptions options);
 
 }  // namespace ql3::cli
