@@ -23,7 +23,7 @@ VOLATILE = (
     (re.compile(r"(\bPID |\bweb-1:|\bpgboss:)[\w:.-]*\w"), r"\1<pid>"),
     (re.compile(r"-?\d\d:\d\d(:\d\d(\.\d+)?)?( UTC)?"), "<length>"),
     # A time that ql3 doctor promises is no measurement, so it is compared.
-    (re.compile(r"(?<=recovered in about )[^;]*"), lambda promise: promise[0].replace(" ", "_")),
+    (re.compile(r"(?<=recovered within about )[^;]*"), lambda promise: promise[0].replace(" ", "_")),
     (re.compile(r"\b(\d+(\.\d+)? (ms|s|min|h|d)\b ?)+"), "<about> "),
     (re.compile(r"\b(\d{16,}|\d{10}(\.\d+)?)\b"), "<number>"),
     (re.compile(r"-{2,}"), "--"),
