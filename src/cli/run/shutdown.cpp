@@ -33,9 +33,10 @@ void Shutdown::stop_for_job(Milliseconds grace) {
 
 void Shutdown::delivered(Addressee addressee) {
   const bool by_sender = addressee == Addressee::every_process;
-  const Reach forwarded = addressee == Addressee::group ? Reach::group : Reach::command;
+  const bool to_group = addressee == Addressee::group && !tree_.status();
   if (by_sender) heeding_.reset();
-  reach_ = by_sender || tree_.status() ? Reach::every_process : std::max(reach_, forwarded);
+  reach_ =
+      by_sender ? Reach::every_process : std::max(reach_, to_group ? Reach::group : Reach::command);
 }
 
 Shutdown::Step Shutdown::step() {
@@ -76,13 +77,11 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
   }
 
   // On SIGTERM, `npm start` exits at once and leaves the real worker running. That worker gets the
-  // signal too, and the time to finish its jobs.
+  // signal too, and the time to finish its jobs. Each launcher that it ends leaves further orphans.
   if (reach_ == Reach::command) {
-    tree_.forward(signal_);
-    reach_ = Reach::every_process;
+    tree_.forward_to_new_orphans(signal_, WorkerTree::Orphans::all);
   } else if (reach_ == Reach::group) {
-    tree_.forward_outside_group(signal_);
-    reach_ = Reach::every_process;
+    tree_.forward_to_new_orphans(signal_, WorkerTree::Orphans::outside_group);
   }
   // A program that an entrypoint started with "&" must not keep a dead worker's lease alive.
   if (reach_ != Reach::nobody && only_deaf_processes_remain()) {

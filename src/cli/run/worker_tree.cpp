@@ -77,9 +77,12 @@ bool WorkerTree::reap() {
   }
 }
 
-void WorkerTree::forward(int signal) const {
-  if (status_) {
+void WorkerTree::forward(int signal) {
+  if (status_ && signal == SIGCONT) {
     signal_descendants(signal);
+  } else if (status_) {
+    signalled_orphans_.erase(signal);
+    forward_to_new_orphans(signal, Orphans::all);
   } else if (signal == SIGCONT) {
     hand_over_terminal();
     signal_group(signal);
@@ -88,16 +91,19 @@ void WorkerTree::forward(int signal) const {
   }
 }
 
-void WorkerTree::forward_to_group(int signal) const {
+void WorkerTree::forward_to_group(int signal) {
   // The command has not been reaped, so the group's number is still its own.
   if (status_ || getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
 }
 
-void WorkerTree::forward_outside_group(int signal) const {
+void WorkerTree::forward_to_new_orphans(int signal, Orphans which) {
+  const std::string self = own_proc_entry();
   // In the /proc of an outer PID namespace, the numbers mean other processes.
-  if (own_proc_entry() != std::to_string(getpid())) return;
+  if (which == Orphans::outside_group && self != std::to_string(getpid())) return;
   for (const ProcessEntry& entry : descendant_proc_entries()) {
-    if (getpgid(std::stoi(entry.name)) != command_) signal_proc_entry(entry.name, signal);
+    if (entry.parent != self) continue;
+    if (which == Orphans::outside_group && getpgid(std::stoi(entry.name)) == command_) continue;
+    if (signalled_orphans_[signal].insert(entry.name).second) signal_proc_entry(entry.name, signal);
   }
 }
 

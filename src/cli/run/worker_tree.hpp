@@ -1,7 +1,10 @@
 // The worker's command and all its descendants, as the keeper controls them.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
+#include <string>
 
 #include <sys/types.h>
 
@@ -27,11 +30,14 @@ class WorkerTree {
   // The command's wait status, once it has ended.
   std::optional<int> status() const { return status_; }
 
-  // Signals the command, or what remains of the tree if the command has ended.
-  void forward(int signal) const;
-  // The same for the command's process group, and for the descendants that have left it.
-  void forward_to_group(int signal) const;
-  void forward_outside_group(int signal) const;
+  // Signals the command, or the orphans if the command has ended. Their own children, such as a
+  // program that a job runs, are theirs to stop.
+  void forward(int signal);
+  // The same for the command's process group.
+  void forward_to_group(int signal);
+  // Signals the orphans that this signal has not been forwarded to.
+  enum class Orphans { all, outside_group };
+  void forward_to_new_orphans(int signal, Orphans which);
   // False if a process could not be stopped.
   bool freeze() const;
   void resume() const;
@@ -47,6 +53,7 @@ class WorkerTree {
   Pipe gate_ = Pipe::make();
   Pipe death_guard_;
   std::optional<int> status_;
+  std::map<int, std::set<std::string>> signalled_orphans_;  // their entries in /proc, by signal
 };
 
 }  // namespace ql3::cli::wrapper
