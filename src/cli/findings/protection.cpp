@@ -115,7 +115,7 @@ std::optional<Finding> ended_process_of(const Worker& worker) {
                  fix);
 }
 
-Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all, Proof proof) {
+Finding protection_of(const Wrapper& wrapper, const Fleet& fleet, Proof proof) {
   if (!wrapper.restarter.empty()) {
     return warning(
         "restarter",
@@ -128,6 +128,10 @@ Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> al
     return warning("container_unprotected", "protected, but a lost container is not recovered",
                    "use --presume-dead 60s");
   }
+  // With --schema, the wrapper of another tenant does not watch this queue.
+  std::vector<const Wrapper*> all;
+  all.reserve(fleet.wrappers.size());
+  for (const Wrapper& each : fleet.wrappers) all.push_back(&each);
   bool has_witness = false;
   bool has_live_peer = false;
   bool has_other_role = false;

@@ -231,13 +231,13 @@ class WorkerExamination {
       }
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
       const Proof proof = row_markers_.contains(wrapper.tag) ? Proof::marked_row : Proof::job;
-      if (taker.has_incarnation) return protection_of(wrapper, all_wrappers_, proof);
+      if (taker.has_incarnation) return protection_of(wrapper, fleet, proof);
       return failure("pooler_hides_tag",
                      "its tag comes through a pooler, which may leave it to another client",
                      pooler_fix);
     }
     if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
-      if (wrapper.has_seen_tag) return protection_of(wrapper, all_wrappers_, Proof::tag_only);
+      if (wrapper.has_seen_tag) return protection_of(wrapper, fleet, Proof::tag_only);
       return warning("tag_unseen", "no job has named it yet",
                      "put QL3_WORKER in the worker's name");
     }
@@ -262,7 +262,7 @@ class WorkerExamination {
                      "is unprotected if it connects through its wrapper's pooler", pooler_fix);
     }
     if (own != nullptr || wrapper.has_seen_tag)
-      return protection_of(wrapper, all_wrappers_, Proof::tag_only);
+      return protection_of(wrapper, fleet, Proof::tag_only);
     return warning("tag_unseen", "no connection has had its tag yet",
                    unless_recorder(wrapper::tag_remedy("", ""), fleet));
   }

@@ -30,8 +30,8 @@ std::optional<Finding> unrecovered_rows_of(const Fleet& fleet);
 // Adds what to do instead if the process only records the jobs of others, where that is possible.
 std::string unless_recorder(const std::string& fix, const Fleet& fleet);
 
-// What happens to the jobs if the wrapper's container is lost. `all` are those of its database.
-Finding protection_of(const Wrapper& wrapper, std::span<const Wrapper* const> all, Proof proof);
+// What happens to the jobs if the wrapper's container is lost. It is one of those in `fleet`.
+Finding protection_of(const Wrapper& wrapper, const Fleet& fleet, Proof proof);
 
 // A warning if the runs that will follow this wrapper's are too short to find that it was lost.
 std::optional<Finding> short_runs_of(const Wrapper& wrapper, std::span<const Wrapper* const> all);

@@ -1,6 +1,7 @@
 // Which queues a request for a setup concerns.
 #pragma once
 
+#include <span>
 #include <vector>
 
 #include "cli/setup/setup.hpp"
@@ -21,6 +22,12 @@ presets::Queue selected_table(const std::vector<presets::Queue>& known,
 // that no queue has becomes the name of a new one.
 std::vector<presets::Queue> selected_queues(std::vector<presets::Queue> detected,
                                             const SetupRequest& request);
+
+// Whether the queue's whole schema is gone, while another tenant's is in place, and the request
+// does not name it. An application can delete a tenant at any time, and its next deploy must not
+// fail.
+bool is_dropped_tenant(Connection& connection, std::span<const presets::Queue> known,
+                       const presets::Queue& queue, const SetupRequest& request);
 
 // Rejects an option that only one queue can have, and warns if another would change several.
 void check_reach(const std::vector<presets::Queue>& queues, const SetupRequest& request);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <stdexcept>
 
 #include <nlohmann/json.hpp>
@@ -103,7 +104,13 @@ void find_attached_tables(Connection& connection, std::vector<Queue>& queues) {
       each(&Queue::installed_home),
       each([](const Queue& queue) { return queue.preset.prefix() + "_taken"; })};
   const Result tables = connection.query(vouching_tables_query, parameters, installed_tables_limit);
+  std::set<std::string_view> with_own_trigger;
   for (int row = 0; row < tables.rows(); ++row) {
+    if (tables.boolean(row, 5)) with_own_trigger.insert(tables.text(row, 1));
+  }
+  for (int row = 0; row < tables.rows(); ++row) {
+    // A renamed tenant can have the name of a dropped one.
+    if (!tables.boolean(row, 5) && with_own_trigger.contains(tables.text(row, 1))) continue;
     Queue& queue = queues.at(static_cast<std::size_t>(tables.integer(row, 0)));
     queue.table_oid = tables.text(row, 1);
     queue.schema = tables.text(row, 2);
