@@ -40,6 +40,9 @@ CREATE VIEW ql3_inline.running AS
 SELECT id::text, false, locked_by::text, locked_at, NULL::timestamptz FROM ql3_queue.jobs
  WHERE id = ANY (ql3_given.ids()::bigint[]) AND locked_at IS NOT NULL;
 
+CREATE VIEW ql3_inline.last_attempt AS
+SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND attempts >= max_attempts;
+
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs
  WHERE id = ANY (ql3_given.ids()::bigint[]) AND (locked_at IS NOT NULL OR attempts < max_attempts);

@@ -47,6 +47,11 @@ LATERAL (SELECT id::text, false, NULL::text, started_on, heartbeat_on FROM ql3_q
           WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])
             AND state = 'active') AS r;
 
+CREATE VIEW ql3_inline.last_attempt AS
+SELECT id::text FROM ql3_queue.jobs
+ WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])
+   AND state = 'active' AND retry_count >= retry_limit;
+
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs
  WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])

@@ -154,8 +154,8 @@ std::string hint_for(const StoreError& error) {
       }
       if (names_ql3(server.message)) {
         return "The owner of the extension can grant a profile: SELECT ql3.ql3_grant(role, "
-               "profile); "
-               "the profiles are runtime, observer and operator.";
+               "profile). Supervisors and callers need runtime, reports need observer, and changes "
+               "by hand need operator.";
       }
       break;
     default: break;

@@ -108,7 +108,8 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
     if (const std::string hint = id_hint(id); !hint.empty()) return start + ". " + hint;
     if (const std::string retry = retry_advice(store.kind(), id); !retry.empty())
       return start + ", because ql3 gave it up. " + retry;
-    if (!store.can_read_logs()) return start + ", so there is nothing to recover.";
+    if (!store.can_read_logs())
+      return start + ". This role cannot read the history, which shows whether it was requeued.";
     return start +
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";
