@@ -1,6 +1,8 @@
 // Findings about the queues that an examination leaves out.
 #pragma once
 
+#include <span>
+
 #include <string>
 
 #include "cli/findings/finding.hpp"
@@ -12,5 +14,9 @@ Finding unreported_queue_finding(const presets::Queue& queue);
 Finding other_owner_finding(const presets::Queue& queue);
 // `obstacle` tells why this login cannot read that registry.
 Finding other_registry_finding(const std::string& obstacle, bool is_expected);
+
+// Whether the queue is not set up, while that of the same library in another schema is.
+bool is_new_tenant(const presets::Queue& queue, std::span<const presets::Queue> all);
+Finding new_tenant_finding(const presets::Queue& queue);
 
 }  // namespace ql3::cli::findings

@@ -6,6 +6,7 @@
 
 #include "cli/database_name.hpp"
 #include "cli/log.hpp"
+#include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
 #include "client/store_error.hpp"
 
@@ -57,8 +58,12 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
       "Check that this is the queue's database, and that its migrations have run. For your own "
       "table, pass --table, --running and --requeue; for a view, pass --kind, --view and "
       "--transition.";
-  const std::vector<std::string> guesses =
-      presets::guess_commands(connection_to(request.database), request.command());
+  std::vector<std::string> guesses;
+  if (!schema.empty() && !presets::has_schema(queue, schema)) {
+    hint = fmt::format("The schema \"{}\" does not exist.", schema);
+  } else {
+    guesses = presets::guess_commands(connection_to(request.database), request.command());
+  }
   if (!guesses.empty() && log::is_on_terminal()) {
     hint = fmt::format("Check one of these guesses, edit it, and run it.\n{}",
                        fmt::join(guesses, "\n"));

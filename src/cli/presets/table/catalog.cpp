@@ -182,6 +182,12 @@ TableName find_table(Connection& connection, const std::string& spelled,
   return {text(0), text(1), text(2), text(3)};
 }
 
+bool has_schema(Connection& connection, const std::string& name) {
+  constexpr const char* query = "SELECT FROM pg_catalog.pg_namespace WHERE nspname = $1::name";
+  const Parameter parameters[] = {name};
+  return connection.query(query, parameters, table_catalog_limit).rows() > 0;
+}
+
 std::vector<TableColumn> read_table_columns(Connection& connection, const TableName& table) {
   const Result rows =
       connection.query_script(fmt::format(table_columns_query, table.oid), table_catalog_limit);

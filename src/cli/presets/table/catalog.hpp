@@ -21,6 +21,9 @@ struct TableName {
 // Throws StoreError if there is none, and OptionError if there are several or it is no table.
 TableName find_table(Connection& connection, const std::string& spelled, const std::string& schema);
 
+// `name` is not quoted.
+bool has_schema(Connection& connection, const std::string& name);
+
 std::vector<TableColumn> read_table_columns(Connection& connection, const TableName& table);
 
 // Chooses the key, and checks the options against the table's columns. The search path of
