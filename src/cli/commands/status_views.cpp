@@ -41,7 +41,7 @@ std::string next_of_job(const nlohmann::ordered_json& row, const std::string& ds
 std::string next_of_dispatch(const nlohmann::ordered_json& row, const std::string& dsn) {
   // The overdue ones are among the findings.
   if (row["standing"] != "in flight") return {};
-  return "is its ql3 dispatch gone? " + explained("dispatch", row["one_of_them"], dsn);
+  return "is its caller gone? " + explained("dispatch", row["one_of_them"], dsn);
 }
 
 std::string next_of_halt(const nlohmann::ordered_json&, const std::string& dsn) {
