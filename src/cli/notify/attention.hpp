@@ -1,6 +1,7 @@
 // What needs attention in one database, grouped by cause. This folder is --notify.
 #pragma once
 
+#include <atomic>
 #include <future>
 #include <map>
 #include <set>
@@ -31,6 +32,9 @@ class Attention {
             std::string name, std::vector<std::string> kinds,
             const findings::ExaminerOptions& examining);
 
+  // Later checks also read the extension in the queue's database. Any thread may call this.
+  void add_extension() { has_extension_ = true; }
+
   // Starts a check, unless one is in progress. The check also publishes `fault`, which is why the
   // latest message was not delivered, for `fault_life`.
   void start(const std::string& fault, std::chrono::seconds fault_life);
@@ -50,6 +54,7 @@ class Attention {
   void publish(const std::string& fault, std::chrono::seconds life);
 
   std::optional<Connection> control_;
+  std::atomic<bool> has_extension_ = false;
   oncall::QueueFacts queue_;
   findings::Examiner examiner_;
   const std::string key_;

@@ -45,6 +45,8 @@ Notifier::Notifier(NotifyOptions options) : options_(std::move(options)) {
   thread_ = std::async(std::launch::async, &Notifier::run, this);
 }
 
+void Notifier::add_extension() { std::ranges::for_each(databases_, &Attention::add_extension); }
+
 bool Notifier::stop() {
   stop_.request_stop();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);

@@ -29,6 +29,9 @@ class Notifier {
   Notifier(const Notifier&) = delete;
   Notifier& operator=(const Notifier&) = delete;
 
+  // Later checks also read the extension in the queues' databases.
+  void add_extension();
+
   // False if a read hangs, and would block the destructor.
   bool stop();
 

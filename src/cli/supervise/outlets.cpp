@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/command.hpp"
+#include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 
 namespace ql3::cli {
@@ -32,6 +33,14 @@ Outlets::Outlets(const SuperviseOptions& options, Clock::Length delivery_timeout
                        notify::DeliveryOptions{options.queue_dsns.front(), options.kinds,
                                                delivery_timeout, options.interval});
   }
+}
+
+void Outlets::add_extension(const SuperviseOptions& options) {
+  if (notifier_) notifier_->add_extension();
+  if (!metrics_) return;
+  if (!metrics_->stop())
+    leave_behind("exiting while a read for the metrics is still in progress", unreachable);
+  metrics_.emplace(options.metrics, options.dsns, options.queue_dsns, examiner_options_of(options));
 }
 
 void Outlets::stop(int code) {

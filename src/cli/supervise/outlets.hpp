@@ -21,6 +21,8 @@ class Outlets {
   void count(int cell, const PassReport& report, const Presumptions& presumed) {
     if (metrics_) metrics_->count(cell, report, presumed);
   }
+  // For a reporter that has started without the extension. `options` now has it in `dsns`.
+  void add_extension(const SuperviseOptions& options);
   // Tries the events that are due, for a run that ends by itself.
   void drain(const std::stop_token& cancel) {
     if (deliverer_) deliverer_->drain(cancel);
