@@ -15,7 +15,7 @@ namespace {
 // The comment of ql3_watch_apply has "[KIND PRESET]" for each table. Any role can create such
 // functions, so only those of the login's roles count.
 constexpr const char* kind_notes_query = R"(
-SELECT f.oid::regprocedure AS keeper, nspname,
+SELECT f.oid::regprocedure AS keeper, nspname, prosrc,
        coalesce(obj_description(f.oid, 'pg_proc'), '') AS note
   FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
  WHERE proname = 'ql3_watch_apply' AND pg_has_role(proowner, 'USAGE'))";
@@ -31,12 +31,14 @@ SELECT substring(s.prosrc FROM '"kind": ?"([a-z0-9_]+)"'),
    AND requeue.proname = (left(s.proname, -length('settings')) || 'requeue')::name
  ORDER BY 1)sql";
 
-// The view beside the function cannot be restored without ql3's schema.
+// The shared tables are beside the function, or in the schema that it calls.
 constexpr const char* unnamed_traces_query = R"(
 SELECT nspname, keeper FROM ({}) AS notes
  WHERE note = '' AND NOT EXISTS (
          SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
-          WHERE relname = 'ql3_watch_sources' AND n.nspname = notes.nspname)
+          WHERE relname = 'ql3_watch_sources'
+            AND (n.nspname = notes.nspname
+                 OR strpos(replace(prosrc, '"', ''), ' ' || replace(n.nspname, '"', '') || '.ql3_watch_apply(') > 0))
  ORDER BY 1)";
 
 // {1} selects the notes, and {2} is their new text.

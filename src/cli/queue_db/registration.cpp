@@ -38,6 +38,9 @@ constexpr const char* shared_tables_script =
 constexpr const char* shared_aliases_script =
 #include "cli/queue_db/sql/shared_aliases.sql.inc"
     ;
+constexpr const char* shared_views_script =
+#include "cli/queue_db/sql/shared_views.sql.inc"
+    ;
 constexpr const char* shared_privileges_script =
 #include "cli/queue_db/sql/shared_privileges.sql.inc"
     ;
@@ -210,10 +213,11 @@ std::string registration_script(Connection& queue, const SourceName& source,
     if (is_separate) add(shared_move_script);
     note_tables("old_tables");
     add(shared_objects_script);
+    if (is_separate) add(shared_aliases_script);
     // Only a watcher ever had its tables under those names. django-tenants and Apartment cannot
-    // clone a schema with the aliases, because they replace "SCHEMA." in ql3_watch_SCHEMA too.
+    // clone a schema with the views, because they replace "SCHEMA." in ql3_watch_SCHEMA too.
     if (is_separate && (!source.by_wrappers() || installed_beside_queue > 0))
-      add(shared_aliases_script);
+      add(shared_views_script);
     note_tables("own_tables");
     add(presets::common_template("subscribers"));
     add(shared_privileges_script);
