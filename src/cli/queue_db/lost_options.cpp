@@ -38,7 +38,8 @@ SELECT nspname, keeper FROM ({}) AS notes
          SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
           WHERE relname = 'ql3_watch_sources'
             AND (n.nspname = notes.nspname
-                 OR strpos(replace(prosrc, '"', ''), ' ' || replace(n.nspname, '"', '') || '.ql3_watch_apply(') > 0))
+                 OR strpos(replace(prosrc, '"', ''),
+                           ' ' || replace(n.nspname, '"', '') || '.ql3_watch_apply(') > 0))
  ORDER BY 1)";
 
 // {1} selects the notes, and {2} is their new text.
