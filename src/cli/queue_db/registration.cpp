@@ -214,8 +214,8 @@ std::string registration_script(Connection& queue, const SourceName& source,
     note_tables("old_tables");
     add(shared_objects_script);
     if (is_separate) add(shared_aliases_script);
-    // Only a watcher ever had its tables under those names. django-tenants and Apartment cannot
-    // clone a schema with the views, because they replace "SCHEMA." in ql3_watch_SCHEMA too.
+    // Only a watcher ever had its tables under those names. django-tenants cannot clone a
+    // schema with the views, because it replaces "SCHEMA." in ql3_watch_SCHEMA too.
     if (is_separate && (!source.by_wrappers() || installed_beside_queue > 0))
       add(shared_views_script);
     note_tables("own_tables");
