@@ -55,6 +55,9 @@ ALTER TABLE ql3_home.incarnations
   ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
   ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
 
+-- This table's OID at the last renewal. With it, the screens tell a restored row from a wrapper's report.
+ALTER TABLE ql3_home.incarnations ADD COLUMN IF NOT EXISTS renewed_in oid;
+
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
 CREATE OR REPLACE FUNCTION ql3_home.incarnation_guard() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $ql3$
@@ -210,7 +213,7 @@ BEGIN
   END IF;
   UPDATE ql3_home.incarnations
      SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
-         server_started = pg_postmaster_start_time()
+         server_started = pg_postmaster_start_time(), renewed_in = tableoid
    WHERE id = me.id;
 
   -- The longer of the two leases applies: a caller with a long lease overlooks short outages.

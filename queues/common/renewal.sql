@@ -15,7 +15,7 @@ DECLARE
   me record;
 BEGIN
   -- A gap, a new server and a witness's note all need incarnation_attend to see the last renewal.
-  UPDATE ql3_home.incarnations SET renewed_at = moment
+  UPDATE ql3_home.incarnations SET renewed_at = moment, renewed_in = tableoid
    WHERE id = own_id AND role = session_user AND coalesce(ended_at, presumed_on, heard_at, presumed_at) IS NULL
      AND renewed_at BETWEEN clock_timestamp() - lease / 3 AND moment AND server_started = pg_postmaster_start_time()
   RETURNING role, pooled, lease, freezes, forfeited, stoppable, presume_after, tag_seen, backend, last_session, recovers

@@ -49,7 +49,9 @@ class WorkerExamination {
       : queues_(queues), sessions_(sessions), served_(queues, has_unread_queue) {
     for (const Session& session : sessions) {
       by_pid_[session.pid] = &session;
-      if (!tag_in(session.name).empty()) tagged_sessions_.emplace(tag_in(session.name), &session);
+      const std::string tag = tag_in(session.name);
+      if (!tag.empty()) tagged_sessions_.emplace(tag, &session);
+      if (!tag.empty() && session.other_database.empty()) connected_here_.insert(tag);
     }
     for (const SupervisedFleet& queue : queues) {
       for (const Wrapper& each : queue.fleet.wrappers) {
@@ -268,7 +270,7 @@ class WorkerExamination {
   }
 
   void report_silent(const Wrapper& wrapper) {
-    bool is_in_use = tagged_sessions_.contains(wrapper.tag);
+    bool is_in_use = connected_here_.contains(wrapper.tag);
     for (const SupervisedFleet& queue : queues_) {
       for (const oncall::JobGroup& jobs : queue.running) {
         if (tag_in(jobs.worker.facts.incarnation) != wrapper.tag) continue;
@@ -352,7 +354,7 @@ class WorkerExamination {
       const bool is_known = known != wrappers_.end();
       if (tag.empty() || (is_known && known->second.second->is_live)) continue;
       if (is_known && has_left_pooler(*known->second.second, taker)) continue;
-      if (!tagged_sessions_.contains(tag) || !reported_.insert(tag).second) continue;
+      if (!connected_here_.contains(tag) || !reported_.insert(tag).second) continue;
       if (!is_known) {
         findings_.push_back({Severity::fail, "wrapper_elsewhere", queue.kind,
                              taker.address.empty() ? "local socket" : taker.address,
@@ -379,8 +381,9 @@ class WorkerExamination {
   std::vector<const Wrapper*> all_wrappers_;
   std::vector<UntaggedWorker> untagged_;
   std::set<std::string> reported_;
-  std::set<std::string> row_markers_;  // tags
-  std::set<std::string> unrecovered_;  // tags
+  std::set<std::string> connected_here_;  // tags
+  std::set<std::string> row_markers_;     // tags
+  std::set<std::string> unrecovered_;     // tags
   std::vector<Finding> findings_;
 };
 

@@ -45,10 +45,10 @@ class Copied(QueueDatabase):
     def findings(self, level):
         return {each["check"]: each for each in self.json("doctor", codes=(0, 1))["findings"] if each["level"] == level}
 
-    def worker(self, *statements):
+    def worker(self, *statements, options=("--no-freeze", "--lease", "3s")):
         """It ends with its standard input."""
         dsn = dsn_of(self.server, "runtime", self.database)
-        worker = self.spawn([PROGRAM, "run", "--no-freeze", "--lease", "3s", "--", "psql", "-Xq", dsn], self.environment | {"QL3_DSN": dsn})
+        worker = self.spawn([PROGRAM, "run", *options, "--", "psql", "-Xq", dsn], self.environment | {"QL3_DSN": dsn})
         tell(worker, *statements)
         return worker
 
