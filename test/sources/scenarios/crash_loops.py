@@ -18,7 +18,7 @@ def said(site, *words, codes=None):
     return " ".join(site.ql3(*words, codes=codes).split())
 
 
-@scenario(hides_delayed_jobs, ci=["tasks_no_trigger"], no_watcher=True)
+@scenario(hides_delayed_jobs, no_watcher=True, extended=True)
 def delayed_job_is_visible(site):
     site.supervise()
     control_delays(site, "0", "90 min")

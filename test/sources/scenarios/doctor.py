@@ -88,7 +88,7 @@ def before_the_first_attach(site):
     site.finish("a", "b")
 
 
-@scenario(ci=["graphile_worker"], no_watcher=True)
+@scenario(no_watcher=True, extended=True)
 def draining_backlog(site):
     """The worker is between two jobs, so only the trace of its last one shows that it works."""
     supervise(site)
@@ -127,7 +127,7 @@ def draining_backlog_of_deleted_jobs(site):
     site.ok(until(lambda: waiting(site, "1s")[2], "the limit"), "it fails once no job at all was taken for --max-wait")
 
 
-@scenario(only("oban", because="only Oban keeps a pause outside the database"), ci=["oban"], no_watcher=True)
+@scenario(only("oban", because="only Oban keeps a pause outside the database"), no_watcher=True, extended=True)
 def pause_in_memory(site):
     site.add("a")
     supervise(site)
@@ -183,7 +183,7 @@ def library_replaces_the_tag(site):
     site.ok(until(lambda: not failures(site), "the correction"), "it passes with --tag-url")
 
 
-@scenario(needs_trigger, ci=["procrastinate"])
+@scenario(needs_trigger, extended=True)
 def stuck_before_setup(site):
     site.hold("old", "stuck", program=None, host="elsewhere").vanish()
     earlier = {"procrastinate": "UPDATE procrastinate_events SET at = at - interval '3 days'",

@@ -42,8 +42,7 @@ NAMING = {"db_scheduler": ("", "execution_time = now()"), "delayed_job": ("", "r
           "tasks": (", locked_by = %(me)s, locked_at = now()", "run_at = now()")}
 
 
-@scenario(only(*(f"{kind}_no_trigger" for kind in NAMING), because="a trigger or the queue's own columns show a takeover"),
-          ci=["tasks_no_trigger"])
+@scenario(only(*(f"{kind}_no_trigger" for kind in NAMING), because="a trigger or the queue's own columns show a takeover"), extended=True)
 def taken_over_without_a_trigger(site):
     site.supervise()
     site.add("retried", "job")
@@ -115,7 +114,7 @@ SENDS_VERDICTS = (only("tasks", because="the verdict's way to the queue is the s
                   only("watch", because="the extension concludes in the transition's transaction"))
 
 
-@scenario(*SENDS_VERDICTS)
+@scenario(*SENDS_VERDICTS, extended=True)
 def requeue_is_declined(site):
     site.supervise()
     decline_requeue(site)

@@ -32,7 +32,7 @@ def statement_shares_the_transaction(site):
     site.same((resets(site), site.starts("kept")), ([site.ids["lost"]], ["survivor"]), "it runs once, with the row of the requeued job")
 
 
-@scenario(only("no_watcher", because="it tests the setup"), needs_failed_state, ci=["procrastinate"], no_watcher=True)
+@scenario(only("no_watcher", because="it tests the setup"), needs_failed_state, no_watcher=True, extended=True)
 def setup_checks_the_statement(site):
     site.supervise()
     then = statement(site)
@@ -105,7 +105,7 @@ def statement_follows_a_cancellation(site):
     site.same(site.sql("SELECT job_id FROM resets"), [(site.ids["lost"],), ("cancelled",)], "it gets the cancelled row")
 
 
-@scenario(only("pgqueuer", because="no other preset has a statement of its own"), no_watcher=True)
+@scenario(only("pgqueuer", because="no other preset has a statement of its own"), no_watcher=True, extended=True)
 def preset_keeps_its_notification(site):
     site.supervise(attach=("--then", statement(site), "--then-failed", "SELECT 1"))
     victim = site.hold("victim", "lost")
@@ -116,7 +116,7 @@ def preset_keeps_its_notification(site):
     site.ok(until(lambda: site.sql("SELECT 1") and site.db.connection.notifies, "the notification"), "and idle workers are woken")
 
 
-@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True)
+@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True, extended=True)
 def failure_is_logged_with_a_composite_key(site):
     site.sql("ALTER TABLE pgqueuer DROP CONSTRAINT pgqueuer_pkey, ADD PRIMARY KEY (entrypoint, id)")
     site.supervise(attach=("--max-deaths", "1"))
@@ -127,7 +127,7 @@ def failure_is_logged_with_a_composite_key(site):
     site.same(site.state("kept"), "running", "and the other keeps running")
 
 
-@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True)
+@scenario(only("pgqueuer", because="no other preset writes a log of its library"), no_watcher=True, extended=True)
 def failure_is_logged_before_the_statement(site):
     site.supervise(attach=("--max-deaths", "1", "--then-failed", "DELETE FROM pgqueuer WHERE id = job.id"))
     site.hold("survivor", "kept")
@@ -175,7 +175,7 @@ def broken_statement_is_found_early(site):
     site.sql("ALTER TABLE store.reports DISABLE ROW LEVEL SECURITY")
 
 
-@scenario(in_old_releases, only("no_watcher", because="it tests the setup"), ci=["tasks"], no_watcher=True)
+@scenario(in_old_releases, only("no_watcher", because="it tests the setup"), no_watcher=True, extended=True)
 def broken_statement_allows_the_upgrade(site):
     site.execute(build_cli("1dddebd2"), "setup", "--yes", *site.source.watch_options, "--then", statement(site))
     site.sql("ALTER TABLE resets RENAME TO former")

@@ -59,7 +59,7 @@ def retry_ends_the_finding(site):
     del site.ids["retried"]  # the comparison with the truth would take its retry for a requeue
 
 
-@scenario(needs_failed_state, lambda source, _: "a plain table has no failed state" if source.kind == "tasks" else None, no_watcher=True)
+@scenario(needs_failed_state, lambda source, _: "a plain table has no failed state" if source.kind == "tasks" else None, no_watcher=True, extended=True)
 def row_leaves_its_failed_state(site):
     retry_ends_the_finding(site)
 
@@ -93,7 +93,7 @@ def new_condition_revives_no_failure(site):
     del site.ids["retried"]
 
 
-@scenario(only("tasks_no_trigger", because="elsewhere, no pruning deletes the evidence of a retry"), ci=["tasks_no_trigger"])
+@scenario(only("tasks_no_trigger", because="elsewhere, no pruning deletes the evidence of a retry"), extended=True)
 def pruning_during_a_report_revives_no_failure(site):
     left, retried = give_up(site, "left", "retried")
     site.hold("heir", "kept")
@@ -155,7 +155,7 @@ def withdrawn_job_is_not_given_up(site):
     site.same(failures(site), {}, "and no finding")
 
 
-@scenario(can_withdraw, ci=["procrastinate"], no_watcher=True)
+@scenario(can_withdraw, no_watcher=True, extended=True)
 def withdrawn_job_at_its_limit(site):
     site.supervise(attach=("--max-deaths", "1"))
     withdraw_and_kill(site, "failed")

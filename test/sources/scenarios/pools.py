@@ -115,7 +115,7 @@ def unnamed_child_needs_attention(site):
     site.await_state("lost", "waiting")
 
 
-@scenario(only("tasks", "solid_queue", because=FORKS + ", and a source that uses the wrapper's reports"))
+@scenario(only("tasks", "solid_queue", because=FORKS + ", and a source that uses the wrapper's reports"), extended=True)
 def recycling_is_no_alarm(site):
     site.supervise()
     site.add("long")

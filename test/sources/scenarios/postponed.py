@@ -123,7 +123,7 @@ def command_starts_only_postponed_jobs(site):
     site.same([[each["reason"] for each in site.audit("start_postponed")].count("it's fixed"), site.starts("kept")], [1, ["survivor"]], "the reason is stored")
 
 
-@scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), ci=["delayed_job"], no_watcher=True)
+@scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), no_watcher=True, extended=True)
 def postponed_job_fails_no_check(site):
     prepare(site, "--max-deaths", "4", "--last-attempt-delay", "3h")
     site.finish("kept")
@@ -169,7 +169,7 @@ def later_time_of_the_user_stands(site):
     site.same([minutes_left(site, "job") > 23 * 60, site.starts("kept")], [True, ["survivor"]], "so the command leaves its time")
 
 
-@scenario(postpones, upgrade.is_preset_of_wrappers, ci=["pgqueuer"], no_watcher=True)
+@scenario(postpones, upgrade.is_preset_of_wrappers, no_watcher=True, extended=True)
 def older_preset_keeps_its_times(site):
     program = upgrade.program_with_preset_of("92c2d549", site)
     said = site.execute(program, "setup", "--yes", *site.source.watch_options, *spread.LIMIT, "--last-attempt-delay", "1h")
@@ -183,7 +183,7 @@ def older_preset_keeps_its_times(site):
     site.same([minutes_left(site, "job") < 3, site.starts("kept")], [True, ["survivor"]], "its job is not postponed")
 
 
-@scenario(only("no_watcher", because="the setup is the same in every mode"), ci=["tasks"], no_watcher=True)
+@scenario(only("no_watcher", because="the setup is the same in every mode"), no_watcher=True, extended=True)
 def setup_says_where_the_delay_applies(site):
     said = site.ql3("setup", "--yes", *site.source.watch_options, "--last-attempt-delay", "45min")
     site.same("has no effect" in said, site.kind not in START_COLUMNS, "only a queue that keeps its times gets the warning")

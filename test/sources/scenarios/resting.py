@@ -66,7 +66,7 @@ def await_vacancy(site):
     return await_calls(site, "is_vacant", "intact", 2, lambda: site.db.rows(f"UPDATE {site.own('takers')} SET noted_at = now()"))
 
 
-@scenario(needs_trigger, only_watch, ci=["tasks"])
+@scenario(needs_trigger, only_watch, extended=True)
 def first_job_of_an_empty_queue(site):
     watch_beside_an_empty_queue(site)
     site.ok(await_vacancy(site), "the watcher does not read a queue without records")

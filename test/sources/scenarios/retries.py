@@ -47,7 +47,7 @@ def advice_retries_the_job(site):
         del site.ids["bad"]  # the comparison with the truth would take its retry for a requeue
 
 
-@scenario(only("pg_boss", because="no other queue has dead letters"), no_watcher=True)
+@scenario(only("pg_boss", because="no other queue has dead letters"), no_watcher=True, extended=True)
 def dead_letter_is_redriven(site):
     pattern, call = RETRIES["pg_boss"]
     call(site, 'boss.createQueue("dead")')

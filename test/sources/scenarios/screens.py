@@ -51,7 +51,7 @@ def resume_precedes_a_requeue(site):
     site.same(site.starts("kept"), ["survivor"], "the first command of ql3 explain recovers the dead worker's job, and no other")
 
 
-@scenario(only("tasks", because="the selection does not depend on the source"), no_watcher=True)
+@scenario(only("tasks", because="the selection does not depend on the source"), no_watcher=True, extended=True)
 def park_all_names_what_it_leaves(site):
     site.add("stuck")
     site.db.rows("UPDATE tasks SET status = 'running'")
@@ -67,7 +67,7 @@ def park_all_names_what_it_leaves(site):
     site.has(site.ql3("detach", "task", codes=(3,)), "These kinds are set up: tasks.", "a detach of an unknown kind lists the kinds")
 
 
-@scenario(only("no_watcher", because="the workers are read in the same way in every mode"), no_watcher=True, ci=("procrastinate",))
+@scenario(only("no_watcher", because="the workers are read in the same way in every mode"), no_watcher=True, extended=True)
 def worker_is_under_its_own_queue(site):
     site.set_up()
     site.db.rows("CREATE TABLE a_mails (id int PRIMARY KEY, status text)")
@@ -98,7 +98,7 @@ def healthy_jobs_beside_a_watcher(site):
 
 
 @scenario(only("no_watcher", because="the profiles govern the extension"), only("tasks", "river", because="the login is checked first"),
-          no_watcher=True, ci=("tasks",))
+          no_watcher=True, extended=True)
 def other_login_is_told_the_role(site):
     site.set_up()
     site.hold("worker", "job")

@@ -37,7 +37,7 @@ def kind_changes_one_queue(site):
     site.same(site.starts("kept"), ["survivor"], "which recovers the dead worker's job, and no other")
 
 
-@scenario(BY_WRAPPERS, only("oban", because="its tables can be copied to another schema"), no_watcher=True)
+@scenario(BY_WRAPPERS, only("oban", because="its tables can be copied to another schema"), no_watcher=True, extended=True)
 def preset_and_schema_select_a_queue(site):
     for schema in '"Tenant B"', "tenant_c":
         site.db.rows(f"CREATE SCHEMA {schema}; SET search_path = {schema}; {site.source.schema}; RESET search_path")
@@ -55,7 +55,7 @@ def preset_and_schema_select_a_queue(site):
     site.same(kinds_of_wrappers(site), ["billing", "oban", "oban_tenant_c"], "--preset alone covers every schema")
 
 
-@scenario(BY_WRAPPERS, only("laravel", because="its table's name is a setting"), no_watcher=True)
+@scenario(BY_WRAPPERS, only("laravel", because="its table's name is a setting"), no_watcher=True, extended=True)
 def preset_with_a_renamed_table(site):
     site.db.rows("ALTER TABLE jobs RENAME TO queued_work; CREATE VIEW jobs AS TABLE queued_work")
     site.has(site.ql3("setup", "--yes", "--preset", "laravel", codes=(3,)), "--table", "the setup asks for the table's name")
@@ -66,7 +66,7 @@ def preset_with_a_renamed_table(site):
     site.same(site.starts("kept"), ["survivor"], "one command lets the wrappers recover it")
 
 
-@scenario(BY_WRAPPERS, only("tasks", because="the grants do not depend on the source"), no_watcher=True)
+@scenario(BY_WRAPPERS, only("tasks", because="the grants do not depend on the source"), no_watcher=True, extended=True)
 def kind_admits_a_new_role(site):
     role = f"admitted_{site.database}"
     site.admin.rows(f"CREATE ROLE {role}; GRANT ALL ON tasks TO {role}; ALTER TABLE tasks ENABLE ROW LEVEL SECURITY")

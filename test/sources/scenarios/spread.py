@@ -81,7 +81,7 @@ def spread_after_a_presumed_death(site):
     check_spread(site)
 
 
-@scenario(only("pgqueuer", "laravel", because="its own timeout is long enough for a spread"), ci=["pgqueuer"], no_watcher=True)
+@scenario(only("pgqueuer", "laravel", because="its own timeout is long enough for a spread"), no_watcher=True, extended=True)
 def delay_ends_before_the_queues_timeout(site):
     site.supervise()
     site.hold("survivor", "kept")
@@ -90,7 +90,7 @@ def delay_ends_before_the_queues_timeout(site):
     site.same([each for (each,) in delays], [10, 15, 15, 15] if site.kind == "pgqueuer" else [10, 20, 40, 80], "no death has a longer delay")
 
 
-@scenario(only("pg_boss", because="no other queue has a single place for a retry"), no_watcher=True)
+@scenario(only("pg_boss", because="no other queue has a single place for a retry"), no_watcher=True, extended=True)
 def stately_job_keeps_its_start(site):
     site.supervise(attach=LIMIT)
     control_delays(site, "10 days", "0")

@@ -90,7 +90,7 @@ def spreads_its_crash_delay(source, mode):
     return None if mode == "no_watcher" else "the source computes the delay for every mode"
 
 
-@scenario(needs_slots, spread.has_spread, spreads_its_crash_delay, ci=["tasks"], no_watcher=True)
+@scenario(needs_slots, spread.has_spread, spreads_its_crash_delay, no_watcher=True, extended=True)
 def spread_begins_at_the_upgrade(site):
     """With 1.7.0, a job may have waited for its turn for longer than the spread lasts."""
     released = build_cli("1dddebd2")

@@ -165,7 +165,7 @@ def extension_arrives(site):
     site.outcome.supervisors.clear()
 
 
-@scenario(alone, ci=["procrastinate"], no_watcher=True)
+@scenario(alone, no_watcher=True, extended=True)
 def static_file_alone(site):
     site.environment["QL3_POSTGRES_BIN"], programs = "/nonexistent", site.environment["QL3_POSTGRES_BIN"]
     site.set_up()
@@ -288,7 +288,7 @@ def doctor_asks_for_a_watcher(site):
     site.await_state("lost", "waiting")
 
 
-@scenario(in_a_table, only("no_watcher", "watch", because="a supervisor has no part in this"), no_watcher=True)
+@scenario(in_a_table, only("no_watcher", "watch", because="a supervisor has no part in this"), no_watcher=True, extended=True)
 def scheduled_command(site):
     if site.mode == "watch":
         site.supervise()
@@ -359,7 +359,7 @@ def privileges(site):
     site.await_state("lost", "waiting")
 
 
-@scenario(only("watch", because="only a watcher has a copy of the queue"), in_a_table)
+@scenario(only("watch", because="only a watcher has a copy of the queue"), in_a_table, extended=True)
 def status_refreshes_the_copy(site):
     site.supervise("--recheck", "1min")
     worker = site.hold("worker", "first")
