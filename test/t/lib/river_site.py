@@ -41,9 +41,10 @@ class RiverSite(WrappedQueue):
         return self.db.value(f"SELECT s.{name} FROM ql3_river AS s JOIN river_job AS j USING (id) WHERE j.args ->> 'job' = %s", job)
 
     def state(self, job):
-        """Returns "requeued", or the state and reason of the job's worker."""
+        """Returns "requeued", or the state and reason of the job's worker. A job that was spared at a shutdown has no error."""
         return self.db.value("""
-            SELECT CASE WHEN j.errors IS NOT NULL THEN 'requeued' ELSE coalesce(w.state || ': ' || w.reason, 'unchecked') END
+            SELECT CASE WHEN j.errors IS NOT NULL OR j.attempt > 1 OR j.attempt = 1 AND j.state = 'available' THEN 'requeued'
+                        ELSE coalesce(w.state || ': ' || w.reason, 'unchecked') END
               FROM river_job AS j LEFT JOIN ql3_river AS s USING (id)
               LEFT JOIN ql3.workers AS w ON to_jsonb(s) @> w.worker::jsonb
              WHERE j.args ->> 'job' = %s""", job)
