@@ -44,8 +44,9 @@ class Attention {
 
   // What two checks in a row have agreed on, and the events.
   Causes confirmed() const { return confirmed_; }
-  // Whether the last check found a cause that the next one has yet to confirm.
-  bool has_unconfirmed() const;
+  // Whether no check has ended since start(), or the last one found a cause that the next one has
+  // yet to confirm.
+  bool is_in_doubt() const;
 
  private:
   Causes read();
@@ -63,6 +64,7 @@ class Attention {
   std::optional<Connection> fault_session_;
   bool has_fault_row_ = false;
   bool has_warned_ = false;
+  bool is_current_ = false;                                       // a check has ended since start()
   std::map<std::string, std::set<oncall::GivenUpJob>> given_up_;  // by kind, as last listed
   struct Postponed {
     std::map<std::string, std::string> starts;  // by ID, as last listed

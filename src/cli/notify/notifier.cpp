@@ -101,7 +101,7 @@ void Notifier::deliver() {
   const Clock::Time now = BootClock::now();
   if (changes.started.empty() && changes.ended.empty() && fault_.empty()) return;
   const bool is_all_clear = changes.open == 0 && std::ranges::none_of(unsent_, is_event);
-  if (is_all_clear && std::ranges::any_of(databases_, &Attention::has_unconfirmed)) return;
+  if (is_all_clear && std::ranges::any_of(databases_, &Attention::is_in_doubt)) return;
   if (now < next_attempt_ || quota_spent_until_ > now + (message_burst - 1) * message_period)
     return;
   const HttpAnswer answer =
