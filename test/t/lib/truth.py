@@ -63,7 +63,8 @@ def promised_seconds(findings, host, pid):
         if each["check"] == "protected" and each["subject"] in (host, f"{host}:{pid}"):
             promise = each["text"].split("; ")[1]
             times = [int(hours or 0) * 3600 + int(minutes or 0) * 60 + int(seconds or 0)
-                     for hours, minutes, seconds in re.findall(r"(?:about|host in) (?:(\d+) h ?)?(?:(\d+) min ?)?(?:(\d+) s)?", promise)]
+                     for hours, minutes, seconds in re.findall(r"(?:about|host within) (?:(\d+) h ?)?(?:(\d+) min ?)?(?:(\d+) s)?", promise)]
+            assert len(times) == 1 + ("lost host" in promise) and all(times), f"cannot read the times in: {promise}"
             return times[0], times[-1], "successor" in promise
     return None
 
