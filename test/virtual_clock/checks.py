@@ -242,6 +242,17 @@ def limit_spares_a_held_job(world, held):
     assert not host.stops, "neither a parked job nor a paused queue stops a worker"
 
 
+@case(*LIMITED)
+def limit_waits_for_a_new_hold(world):
+    host = start(world).take(1)
+    world.wait(38)
+    with world.transaction("LOCK ql3_watch_public.ql3_watch_holds IN EXCLUSIVE MODE"):
+        world.wait(14)
+    assert not host.stops, "no worker is stopped while a hold may be about to commit"
+    assert world.rows(f"SELECT limit_error FROM {HOME}_check_progress") == [(None,)], "the wait is not reported as an error"
+    assert world.wait(60, lambda: host.stops) < 15, "a later check stops it"
+
+
 @case(*ALONE)
 def presumption_covers_only_its_worker(world):
     witness, victim, other = start(world, 12), start(world, 12).take(1).take(2).take(3), start(world, 12)

@@ -123,6 +123,34 @@ def command_starts_only_postponed_jobs(site):
     site.same([[each["reason"] for each in site.audit("start_postponed")].count("it's fixed"), site.starts("kept")], [1, ["survivor"]], "the reason is stored")
 
 
+@scenario(postpones, only("no_watcher", because="every mode calls the same function"), no_watcher=True, extended=True)
+def command_loses_a_race_with_the_application(site):
+    """The application reschedules the job after the command has listed it."""
+    prepare(site)
+    die_twice(site, "job")
+    [(key, listed_start)] = site.db.rows(f"SELECT job_key, start_at FROM {site.own('postponed')}")
+    column = START_COLUMNS[site.kind]
+    site.sql(f"UPDATE {site.source.table} SET {column} = {column} + interval '1 day' WHERE id = %(id)s", id=site.ids["job"])
+    site.same(site.db.value(f"SELECT {site.own('move_start')}(%s, %s, now())", key, listed_start), False, "the job is not moved")
+    site.same([minutes_left(site, "job") > 24 * 60, site.starts("kept")], [True, ["survivor"]], "the application's time stands")
+
+
+@scenario(only("pgqueuer", "delayed_job", "delayed_job_no_trigger", because="a library's preset has a fixed key"), no_watcher=True, extended=True)
+def key_changes_while_a_job_is_postponed(site):
+    table = site.source.table
+    site.sql(f"ALTER TABLE {table} DROP CONSTRAINT {table}_pkey, ADD tenant text DEFAULT 'acme', ADD PRIMARY KEY (tenant, id)")
+    # No other job runs, because a new key rightly makes it unknown.
+    site.supervise(attach=spread.LIMIT)
+    spread.control_delays(site, "0", "0")
+    die_twice(site, "job")
+    start = start_of(site, "job")
+    for change in "ALTER tenant DROP DEFAULT, ALTER tenant TYPE int USING 1", "DROP tenant, ADD PRIMARY KEY (id)":
+        site.sql(f"ALTER TABLE {table} {change}")
+        site.ql3("setup", "--yes", "--kind", site.kind)
+        site.same([listed(site), results(site, "--yes", codes=(0, 1))], [set(), {}], f"after {change}, the commands work without the job")
+    site.same(start_of(site, "job"), start, "it keeps its time")
+
+
 @scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), no_watcher=True, extended=True)
 def postponed_job_fails_no_check(site):
     prepare(site, "--max-deaths", "4", "--last-attempt-delay", "3h")
