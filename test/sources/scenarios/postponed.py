@@ -187,6 +187,19 @@ def local_times_are_not_postponed(site):
     site.same([site.starts("job"), site.starts("kept")], [["first", "second", "third"], ["survivor"]], "it runs again")
 
 
+@scenario(only("delayed_job_no_trigger", because="a trigger sees the time of the take"), no_watcher=True, extended=True)
+def declared_zone_is_trusted(site):
+    prepare(site, *spread.LIMIT, "--started", "locked_at AT TIME ZONE 'UTC'")
+    die_twice(site, "job")
+    site.same(listed(site), {site.ids["job"]}, "with --started in UTC, the job is postponed")
+    site.ql3("setup", "--yes", "--kind", site.kind, "--last-attempt-delay", "0")
+    site.add("next")
+    for name in "third", "fourth":
+        site.hold(name, "next").kill()
+        site.await_state("next", "waiting")
+    site.same([minutes_left(site, "next") < 3, site.starts("kept")], [True, ["survivor"]], "--last-attempt-delay 0 turns that off")
+
+
 @scenario(only("pgqueuer", "delayed_job", because="--requeue applies only to a table"), ci=["pgqueuer"], no_watcher=True)
 def later_time_of_the_user_stands(site):
     release = "status = 'queued', queue_manager_id = NULL" if site.kind == "pgqueuer" else "locked_at = NULL, locked_by = NULL"
