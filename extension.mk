@@ -4,7 +4,7 @@
 EXTENSION = ql3 ql3_ledger
 MODULE_big = ql3
 # Each update script is joined from the files of src/sql/EXTENSION/NEW_VERSION, one file per subject.
-updates = 1.0.0--1.1.0 1.1.0--1.2.0 1.2.0--1.3.0 1.3.0--1.4.0 1.4.0--1.5.0 1.5.0--1.6.0 1.6.0--1.7.0 1.7.0--1.8.0 1.8.0--1.9.0 1.9.0--1.10.0
+updates = 1.0.0--1.1.0 1.1.0--1.2.0 1.2.0--1.3.0 1.3.0--1.4.0 1.4.0--1.5.0 1.5.0--1.6.0 1.6.0--1.7.0 1.7.0--1.8.0 1.8.0--1.9.0 1.9.0--1.10.0 1.10.0--1.11.0
 DATA_built = $(foreach update,$(updates),$(EXTENSION:%=%--$(update).sql))
 DATA = $(filter-out $(DATA_built),$(wildcard ql3--*.sql ql3_ledger--*.sql))
 SOURCES := $(sort $(shell find src/core src/pg -name '*.cpp'))

@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 7a8fceacff8e18b3
+-- Scripts: 30a50ec5154657ed
 
 CREATE SCHEMA ql3;
 
