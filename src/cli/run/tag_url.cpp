@@ -68,9 +68,11 @@ std::string with_name_parameter(std::string_view url, std::size_t separator, std
                                 std::string_view name) {
   // First, so that it cannot end up in a fragment.
   std::string tagged = fmt::format("{}?{}", url.substr(0, separator), key);
+  // A query may contain a colon, and Alembic takes the percent sign of "%3A" for an interpolation.
   for (const char c : name) {
     const auto byte = static_cast<unsigned char>(c);
-    tagged += std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    tagged +=
+        std::isalnum(byte) != 0 || c == ':' ? std::string(1, c) : fmt::format("%{:02X}", byte);
   }
   while (separator < url.size()) {
     const std::size_t begin = separator + 1;
