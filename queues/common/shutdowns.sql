@@ -1,4 +1,4 @@
--- A worker that dies soon after a SIGTERM or SIGINT to its wrapper was shut down, as in a deploy.
+-- A worker that dies soon after a SIGTERM, SIGINT or SIGQUIT was shut down, as in a deploy.
 -- The source reports that, the supervisor puts it into its evidence, and deaths.sql counts it.
 ALTER TABLE ql3_home.incarnations
   -- If the wrapper renews after this time, the worker has survived the signal.

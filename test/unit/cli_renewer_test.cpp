@@ -98,6 +98,19 @@ TEST(RenewerRound, ASlowReplyExtendsNeitherTheLeaseNorTheInterval) {
   EXPECT_EQ(rig.lease.state().end, sent + 12s);
 }
 
+TEST(RenewerRound, ForgetsOnlyAnUncertainStopSignalThatTheWorkerHasSurvived) {
+  RenewerRig rig;
+  rig.renewer.note_shutdown(false);
+  rig.clock.advance(rig.launch.shutdown_limit() - 1s);
+  EXPECT_TRUE(rig.renewer.shutdown_until());
+  rig.clock.advance(2s);
+  EXPECT_FALSE(rig.renewer.shutdown_until());
+  rig.renewer.note_shutdown(true);
+  rig.renewer.note_shutdown(false);
+  rig.clock.advance(rig.launch.shutdown_limit() + 1s);
+  EXPECT_TRUE(rig.renewer.shutdown_until());
+}
+
 TEST(RenewerRound, AnOutageIsRetriedWithGrowingPausesAndIsNoRefusal) {
   RenewerRig rig;
   rig.run_rounds(2);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/run/processes.hpp"
+#include "cli/run/shell_above.hpp"
 #include "cli/run/survivors.hpp"
 
 namespace ql3::cli::wrapper {
@@ -48,16 +49,12 @@ std::string own_pid_namespace() {
   return std::filesystem::read_symlink("/proc/self/ns/pid", error);
 }
 
-// The kernel kills all processes of a PID namespace when the first one ends. The minimal init
-// programs below end with the child that they started.
+// The kernel kills all processes of a PID namespace when the first one ends.
 bool container_ends_with_wrapper() {
   if (getpid() == 1) return true;
   if (getppid() != 1 || own_proc_entry() != std::to_string(getpid())) return false;
-  const std::string init = proc_entry_file("1", "comm").value_or("");
-  const auto names = {"tini\n",      "tini-static\n", "docker-init\n",
-                      "dumb-init\n", "catatonit\n",   "podman-init\n"};
   // With an older sibling, the wrapper is an orphan that the init program has adopted.
-  return std::ranges::count(names, init) > 0 &&
+  return is_minimal_init("1") &&
          std::ranges::count(all_proc_entries(), "1", &ProcessEntry::parent) == 1;
 }
 
@@ -76,9 +73,7 @@ std::string doubt_about_proof() {
   if (container_ends_with_wrapper()) return {};
   if (!proc_shows_every_process()) return hidden_processes;
   // The shell form of a Dockerfile's CMD: the next container cannot see this one's processes.
-  const std::string init = proc_entry_file("1", "comm").value_or("");
-  const auto shells = {"sh\n", "ash\n", "dash\n", "bash\n"};
-  if (getppid() != 1 || std::ranges::count(shells, init) == 0) return {};
+  if (getppid() != 1 || !is_shell("1")) return {};
   return "a shell is the container's first process; start ql3 run with exec";
 }
 

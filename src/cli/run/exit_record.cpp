@@ -225,9 +225,10 @@ void record_and_exit(const Launch& launch, Registry& registry, const StateFile& 
   }
   const bool needs_restart = end.needs_restart || (own.was_fenced && !end.shutdown_until);
   if (progress == ExitProgress::complete && !handed_over) {
-    const bool has_finished =
-        (end.wait_status == 0 || is_locked_out) && !end.shutdown_until && !needs_restart;
-    perform_last_duties(launch, registry, has_finished, end.take_stop_signal);
+    const bool has_finished = (end.wait_status == 0 || is_locked_out) && !needs_restart;
+    const Ending unsignalled = has_finished ? Ending::finished : Ending::crashed;
+    perform_last_duties(launch, registry, end.shutdown_until ? Ending::shut_down : unsignalled,
+                        end.take_stop_signal);
   }
   unit.exit_like_worker(end.wait_status, needs_restart);
 }

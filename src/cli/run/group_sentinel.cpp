@@ -31,10 +31,9 @@ void close_all_descriptors_but(int kept) {
   }
 }
 
-[[noreturn]] void report_group_signals(pid_t outer, int pipe) {
-  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != outer) _exit(EXIT_FAILURE);
-  retitle_helper_process("sentinel");
-  close_all_descriptors_but(pipe);
+}  // namespace
+
+void report_group_signals(int pipe) {
   sigset_t all;
   sigfillset(&all);
   for (;;) {
@@ -44,14 +43,18 @@ void close_all_descriptors_but(int kept) {
   }
 }
 
-}  // namespace
+bool can_signal_own_group() { return getpgrp() > 1 || getpid() != 1; }
 
-GroupSentinel::GroupSentinel(int pipe) {
-  // The group of a container's first process has no number that kill() accepts.
-  if (getpgrp() <= 1 && getpid() == 1) return;
+GroupSentinel::GroupSentinel(void (*work)(int), int descriptor) {
+  if (descriptor < 0) return;
   const pid_t outer = getpid();
   process_ = fork();
-  if (process_ == 0) report_group_signals(outer, pipe);
+  if (process_ != 0) return;
+  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != outer) _exit(EXIT_FAILURE);
+  retitle_helper_process("sentinel");
+  close_all_descriptors_but(descriptor);
+  work(descriptor);
+  _exit(EXIT_SUCCESS);
 }
 
 GroupSentinel::~GroupSentinel() {

@@ -13,11 +13,17 @@ namespace ql3::cli::wrapper {
 // Added to a signal's number in the keeper's pipe if the sentinel has received the signal.
 inline constexpr int group_signal_flag = 0x80;
 
+// The work of the sentinel in the wrapper's group. It writes one byte to `pipe` for each signal.
+// Without it, signals reach only the worker's command.
+void report_group_signals(int pipe);
+// The group of a container's first process has no number that kill() accepts.
+bool can_signal_own_group();
+
 class GroupSentinel {
  public:
-  // Forks the sentinel, which writes one byte to `pipe` for each signal. If that fails, signals
-  // reach only the worker's command. REQUIRES: all signals are blocked.
-  explicit GroupSentinel(int pipe);
+  // Forks a sentinel that calls `work` with its only descriptor, unless that is -1.
+  // REQUIRES: all signals are blocked.
+  GroupSentinel(void (*work)(int), int descriptor);
   ~GroupSentinel();
   GroupSentinel(const GroupSentinel&) = delete;
   GroupSentinel& operator=(const GroupSentinel&) = delete;

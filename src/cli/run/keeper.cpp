@@ -29,6 +29,7 @@
 #include "cli/run/shutdown.hpp"
 #include "cli/run/signal_relay.hpp"
 #include "cli/run/system.hpp"
+#include "cli/run/terminal_signals.hpp"
 #include "cli/run/worker_tree.hpp"
 
 namespace ql3::cli::wrapper {
@@ -48,14 +49,20 @@ bool is_job_control(int signal) {
   return signal == SIGCONT || signal == SIGTSTP || signal == SIGTTIN || signal == SIGTTOU;
 }
 
+// The images of php-fpm and nginx stop with SIGQUIT, but a JVM only prints its threads. So it makes
+// an end that follows soon a shutdown, and does nothing else that a stop signal does.
+bool may_mean_stop(int signal) { return Shutdown::is_stop_signal(signal) || signal == SIGQUIT; }
+
 class Keeper {
  public:
-  Keeper(const Launch& launch, const Inherited& inherited, const StateFile& state, int from_outer)
+  Keeper(const Launch& launch, const Inherited& inherited, const StateFile& state,
+         KeeperPipes pipes)
       : launch_(launch),
         state_(state),
         unit_(inherited.unit),
-        from_outer_(from_outer),
+        from_outer_(pipes.signals),
         tree_(launch, inherited),
+        terminal_(pipes.terminal, tree_.command()),
         lease_(launch.watchdog_delay()),
         registry_(launch),
         renewer_(launch, registry_, lease_) {
@@ -66,6 +73,7 @@ class Keeper {
   [[noreturn]] void run() {
     while (tree_.reap()) wait(step());
     lease_.set_watchdog(false);
+    note_terminal_signals();
     await_own_stop_signal();
     unit_.notifications().relay_in_keeper(tree_.command());
     const auto acquire = [this] {
@@ -87,6 +95,7 @@ class Keeper {
   std::optional<Clock::Time> step() {
     const Lease::State lease = lease_.state();
     if (!lease.lost.empty()) kill(lease.lost);
+    note_terminal_signals();
     relay_due_signals();
     for (const Lease::Stop& stop : lease.stops) begin_stop(stop);
     const Shutdown::Step ending = phase_ == Phase::killed ? Shutdown::Step{} : shutdown_.step();
@@ -184,11 +193,10 @@ class Keeper {
     const itimerspec setting = timer_setting(until);
     checked(timerfd_settime(timer_.number(), TFD_TIMER_ABSTIME, &setting, nullptr),
             "timerfd_settime");
-    pollfd events[] = {{from_outer_, POLLIN, 0},
-                       {signals_.number(), POLLIN, 0},
-                       {lease_.changes(), POLLIN, 0},
-                       {timer_.number(), POLLIN, 0},
-                       {unit_.notifications().from_worker(), POLLIN, 0}};
+    pollfd events[] = {
+        {from_outer_, POLLIN, 0},         {signals_.number(), POLLIN, 0},
+        {lease_.changes(), POLLIN, 0},    {timer_.number(), POLLIN, 0},
+        {terminal_.changes(), POLLIN, 0}, {unit_.notifications().from_worker(), POLLIN, 0}};
     poll(events, std::size(events), -1);
     if (events[0].revents != 0) read_from_outer();
     unit_.notifications().relay_in_keeper(tree_.command());
@@ -218,22 +226,30 @@ class Keeper {
     }
   }
 
+  void note_terminal_signals() {
+    for (const int signal : terminal_.take(tree_.status().has_value())) {
+      note_signal(signal);
+      if (Shutdown::is_stop_signal(signal)) shutdown_.delivered_by_terminal();
+    }
+  }
+
   void note_signal(int signal) {
+    if (may_mean_stop(signal)) renewer_.note_shutdown(Shutdown::is_stop_signal(signal));
     if (!Shutdown::is_stop_signal(signal)) return;
     shutdown_.request(signal);
-    renewer_.note_shutdown();
     if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
     finish_resuming();
   }
 
   // If every process is signalled, the worker can be reaped before the wrapper's copy is read.
   void await_own_stop_signal() {
-    if (shutdown_.requested()) return;
+    const auto has_arrived = [this] { return shutdown_.requested() || renewer_.shutdown_until(); };
+    if (has_arrived()) return;
     const int status = tree_.status().value_or(0);
-    const bool is_likely = WIFSIGNALED(status) && Shutdown::is_stop_signal(WTERMSIG(status));
+    const bool is_likely = WIFSIGNALED(status) && may_mean_stop(WTERMSIG(status));
     const Clock::Time latest = BootClock::now() + Milliseconds(is_likely ? 50 : 0);
     wait(latest);
-    while (!shutdown_.requested() && BootClock::now() < latest) {
+    while (!has_arrived() && BootClock::now() < latest) {
       lease_.state();  // or its change would end each wait
       wait(latest);
     }
@@ -260,7 +276,7 @@ class Keeper {
     for (pollfd event{from_outer_, POLLIN, 0}; poll(&event, 1, 0) > 0;) {
       unsigned char signal = 0;
       if (read(from_outer_, &signal, 1) != 1) return true;
-      found = found || Shutdown::is_stop_signal(signal);
+      found = found || may_mean_stop(signal);
     }
     return found || from_outer_ < 0;
   }
@@ -270,6 +286,7 @@ class Keeper {
   const ServiceUnit& unit_;
   int from_outer_;
   WorkerTree tree_;
+  TerminalSignals terminal_;
   Lease lease_;
   Descriptor signals_ = keeper_signals();
   Descriptor timer_{checked(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC), "timerfd_create")};
@@ -292,7 +309,7 @@ void run_keeper(const Launch& launch, const Inherited& inherited, const StateFil
     checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
     // Job control and signals to the outer process's group must not stop renewals.
     checked(setpgid(0, 0), "setpgid");
-    keeper.emplace(launch, inherited, state, pipes.signals);
+    keeper.emplace(launch, inherited, state, pipes);
     keeper->run();
   } catch (const std::exception& error) {
     if (keeper) {

@@ -10,6 +10,7 @@ namespace ql3::cli::wrapper {
 struct KeeperPipes {
   int signals;        // one byte for each signal to forward; closes when the outer process dies
   int setup_failure;  // why the keeper died before it could start the worker
+  int terminal;       // see terminal_signals.hpp
 };
 
 // The keeper exits normally only after it has reaped the whole tree.

@@ -1,10 +1,13 @@
 #include "cli/run/last_duties.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <exception>
 #include <future>
+#include <memory>
 #include <optional>
+#include <set>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -25,6 +28,8 @@ namespace {
 
 // A restart or the platform's stop is waiting. Another wrapper continues what is left.
 constexpr Milliseconds hurried_limit{500};
+// After a scale to zero, no other wrapper is left. Another's check can hold the lock for 4 s.
+constexpr std::chrono::seconds own_job_limit{5};
 // queues/common/successor.sql has the same limit.
 constexpr std::chrono::seconds stay_limit{15};
 // For the turn that makes the presumption, and the requeue.
@@ -89,11 +94,29 @@ void stay_as_witness(Launch launch, const std::vector<std::string>& tables, Cloc
   report_failures(registry, recover_jobs(registry, tables));
 }
 
-void recover_and_stay(const Launch& launch, Registry& registry, bool may_stay, Clock::Time latest) {
+// Keeps `has_own_job` true while a queue that is not done still has a job of this wrapper's worker.
+AfterTurn tracking_own_jobs(Registry& registry, std::atomic<bool>& has_own_job) {
+  return [&registry, &has_own_job, waiting = std::set<std::string>()](const std::string& table,
+                                                                      bool is_done) mutable {
+    waiting.erase(table);
+    try {
+      if (!is_done && registry.has_job(table)) waiting.insert(table);
+    } catch (const StoreError& error) {
+      log::write(log::Rank::debug, error.what());
+    }
+    has_own_job = !waiting.empty();
+  };
+}
+
+void recover_and_stay(const Launch& launch, Registry& registry, Ending ending, Clock::Time latest,
+                      std::atomic<bool>& has_own_job) {
   try {
     const std::vector<std::string> tables = tables_with_recovery(registry);
-    report_failures(registry, recover_jobs(registry, tables));
-    const bool stays = may_stay && next_presumption(registry, tables, latest);
+    const AfterTurn after_turn =
+        ending == Ending::shut_down ? tracking_own_jobs(registry, has_own_job) : AfterTurn();
+    report_failures(registry, recover_jobs(registry, tables, after_turn));
+    const bool stays = ending == Ending::finished && launch.presume_after &&
+                       next_presumption(registry, tables, latest);
     registry.disconnect();
     if (stays) stay_as_witness(launch, tables, latest);
   } catch (const std::exception& error) {
@@ -120,13 +143,15 @@ bool may_be_locked_out(const Launch& launch, Registry& registry, int wait_status
   }
 }
 
-void perform_last_duties(const Launch& launch, Registry& registry, bool has_finished,
+void perform_last_duties(const Launch& launch, Registry& registry, Ending ending,
                          const std::function<bool()>& take_stop_signal) {
+  const Clock::Time began = BootClock::now();
   const Clock::Time latest =
-      BootClock::now() + (has_finished ? Clock::Length(stay_limit) : hurried_limit);
+      began + (ending == Ending::finished ? Clock::Length(stay_limit) : hurried_limit);
+  const auto has_own_job = std::make_shared<std::atomic<bool>>(false);
   // No statement can be interrupted, so they run on a thread that the exit of the process ends.
-  std::packaged_task<void()> duties([&launch, &registry, has_finished, latest] {
-    recover_and_stay(launch, registry, has_finished && launch.presume_after, latest);
+  std::packaged_task<void()> duties([&launch, &registry, ending, latest, has_own_job] {
+    recover_and_stay(launch, registry, ending, latest, *has_own_job);
   });
   const std::future<void> end = duties.get_future();
   try {
@@ -135,7 +160,8 @@ void perform_last_duties(const Launch& launch, Registry& registry, bool has_fini
     return log::write(log::Rank::debug, error.what());
   }
   while (end.wait_for(Milliseconds(20)) != std::future_status::ready) {
-    if (BootClock::now() >= latest || take_stop_signal()) break;
+    if (BootClock::now() >= (*has_own_job ? began + own_job_limit : latest) || take_stop_signal())
+      break;
   }
   if (is_recovering())
     log::info("exiting during a check for dead workers' jobs; \"ql3 status\" has the result");

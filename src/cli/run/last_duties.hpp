@@ -16,11 +16,17 @@ namespace ql3::cli::wrapper {
 bool may_be_locked_out(const Launch& launch, Registry& registry, int wait_status,
                        Clock::Length run_time);
 
-// `has_finished`: the worker has exited with status 0 or may be locked out, and nothing has asked
-// it to stop. This then returns within 15 s, and otherwise within half a second. A stop signal ends
-// it at once. The work may go on in the background, so the caller must exit without using
-// `registry` again.
-void perform_last_duties(const Launch& launch, Registry& registry, bool has_finished,
+enum class Ending {
+  finished,  // with status 0 or perhaps locked out, and nothing has asked the worker to stop
+  shut_down,
+  crashed
+};
+
+// Returns within 15 s if the worker has finished, and otherwise within half a second. After a
+// shutdown, it takes up to 5 s while a job of that worker awaits a check. A stop signal ends it at
+// once. The work may go on in the background, so the caller must exit without using `registry`
+// again.
+void perform_last_duties(const Launch& launch, Registry& registry, Ending ending,
                          const std::function<bool()>& take_stop_signal);
 
 }  // namespace ql3::cli::wrapper

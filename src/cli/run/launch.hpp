@@ -1,6 +1,6 @@
 // What one `ql3 run` starts, and under which identity.
 // This folder is that command. It runs as three processes: the outer one (outer.hpp), the keeper
-// (keeper.hpp) and the worker. A sentinel (group_sentinel.hpp) stands beside them. The SQL is in
+// (keeper.hpp) and the worker. Sentinels (group_sentinel.hpp) stand beside them. The SQL is in
 // queues/common/leases.sql and presume.sql.
 #pragma once
 

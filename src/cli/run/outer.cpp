@@ -19,8 +19,10 @@
 #include "cli/run/inherited.hpp"
 #include "cli/run/keeper.hpp"
 #include "cli/run/registry.hpp"
+#include "cli/run/shell_above.hpp"
 #include "cli/run/state_file.hpp"
 #include "cli/run/system.hpp"
+#include "cli/run/terminal_signals.hpp"
 #include "client/base/process.hpp"
 
 namespace ql3::cli::wrapper {
@@ -90,6 +92,7 @@ bool take_own_stop_signal() {
   sigemptyset(&stops);
   sigaddset(&stops, SIGTERM);
   sigaddset(&stops, SIGINT);
+  sigaddset(&stops, SIGQUIT);
   const timespec at_once{};
   return sigtimedwait(&stops, nullptr, &at_once) > 0;
 }
@@ -106,20 +109,31 @@ bool take_own_stop_signal() {
                       fmt::format("this system refuses a call that it needs ({})", failure));
 }
 
+struct Sentinels {
+  GroupSentinel in_own_group;
+  GroupSentinel in_workers_group;
+
+  Sentinels(int pipe, const Descriptor& terminal)
+      : in_own_group(report_group_signals, can_signal_own_group() ? pipe : -1),
+        in_workers_group(report_terminal_signals, terminal.number()) {}
+};
+
 // The read end of `signals` stays open here too, so that writing never raises SIGPIPE.
 pid_t fork_keeper(const Launch& launch, const Inherited& inherited, const StateFile& state,
-                  Pipe& signals, Pipe& failure, std::optional<GroupSentinel>& sentinel) {
+                  Pipe& signals, Pipe& failure, std::optional<Sentinels>& sentinels) {
   checked(prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl(PR_SET_CHILD_SUBREAPER)");
   signals = Pipe::make();
   failure = Pipe::make();
   checked(fcntl(signals.write_end.number(), F_SETFL, O_NONBLOCK), "fcntl(O_NONBLOCK)");
-  // It comes first, so that the worker stays the last process of the tree.
-  sentinel.emplace(signals.write_end.number());
+  // They come first, so that the worker stays the last process of the tree.
+  Descriptor terminal;
+  sentinels.emplace(signals.write_end.number(), connect_terminal_sentinel(terminal));
   const pid_t keeper = checked(fork(), "fork");
   if (keeper == 0) {
     unsetenv("PGAPPNAME");
     signals.write_end.close();
-    run_keeper(launch, inherited, state, {signals.read_end.number(), failure.write_end.number()});
+    run_keeper(launch, inherited, state,
+               {signals.read_end.number(), failure.write_end.number(), terminal.number()});
   }
   failure.write_end.close();
   return keeper;
@@ -135,21 +149,22 @@ int run_outer(const Launch& launch) {
   inherited.child_handler = std::signal(SIGCHLD, SIG_DFL);
   inherited.process_group = getpgrp();
 
+  warn_of_shell_above();
   const StateFile state(launch);
   Pipe relay;
   Pipe failure;
-  std::optional<GroupSentinel> sentinel;
+  std::optional<Sentinels> sentinels;
   pid_t keeper = 0;
   try {
-    keeper = fork_keeper(launch, inherited, state, relay, failure, sentinel);
+    keeper = fork_keeper(launch, inherited, state, relay, failure, sentinels);
   } catch (const std::system_error& error) {
-    sentinel.reset();
+    sentinels.reset();
     start_without_keeper(launch, inherited, state, error.what());
   }
 
   const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all,
                                              inherited.unit.notifications());
-  sentinel.reset();
+  sentinels.reset();
   if (WIFEXITED(status)) {
     take_back_terminal();
     inherited.unit.exit_outer(WEXITSTATUS(status));

@@ -2,6 +2,7 @@
 // which jobs those are; see queues/common/recovery.sql.
 #pragma once
 
+#include <functional>
 #include <future>
 #include <map>
 #include <string>
@@ -18,7 +19,10 @@ namespace ql3::cli::wrapper {
 using CheckFailures = std::map<std::string, std::string>;
 
 // Checks the queues in turns until none has work left, and logs what it has recovered.
-CheckFailures recover_jobs(Registry& registry, std::vector<std::string> tables);
+// `after_turn` learns whether that queue gets another turn.
+using AfterTurn = std::function<void(const std::string& table, bool is_done)>;
+CheckFailures recover_jobs(Registry& registry, std::vector<std::string> tables,
+                           const AfterTurn& after_turn = {});
 
 // Whether any thread of this process is in recover_jobs().
 bool is_recovering();

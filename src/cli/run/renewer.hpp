@@ -29,7 +29,8 @@ class Renewer {
   bool registered() const { return !tables_.empty(); }
 
   // A stop signal has arrived, which the database must learn at once. These two are for any thread.
-  void note_shutdown();
+  // A signal that is not certain to mean a stop is forgotten once the worker has survived it.
+  void note_shutdown(bool is_certain);
   std::optional<Clock::Time> shutdown_until();
 
  private:
@@ -54,8 +55,9 @@ class Renewer {
   const Launch& launch_;
   Registry& registry_;
   Lease& lease_;
-  std::mutex mutex_;  // guards the next two
+  std::mutex mutex_;  // guards the next three
   std::optional<Clock::Time> shutdown_until_;
+  bool is_shutdown_certain_ = false;
   bool has_new_signal_ = false;
   std::condition_variable_any wake_;
   Registrations tables_;

@@ -19,6 +19,7 @@ void Shutdown::request(int signal) {
   if (!requested_at_) requested_at_ = BootClock::now();
   if (!requested()) heeding_ = descendants_heeding(signal);
   signal_ = signal;
+  tree_.prepare_stop(signal);
 }
 
 void Shutdown::stop_for_job(Milliseconds grace) {
@@ -27,6 +28,7 @@ void Shutdown::stop_for_job(Milliseconds grace) {
   if (requested()) return;
   signal_ = SIGTERM;
   heeding_ = descendants_heeding(SIGTERM);
+  tree_.prepare_stop(SIGTERM);
   tree_.forward(SIGTERM);
   delivered(Addressee::wrapper);
 }
@@ -38,6 +40,8 @@ void Shutdown::delivered(Addressee addressee) {
   reach_ =
       by_sender ? Reach::every_process : std::max(reach_, to_group ? Reach::group : Reach::command);
 }
+
+void Shutdown::delivered_by_terminal() { reach_ = std::max(reach_, Reach::group); }
 
 Shutdown::Step Shutdown::step() {
   const Clock::Time now = BootClock::now();

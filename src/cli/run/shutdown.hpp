@@ -26,6 +26,8 @@ class Shutdown {
   bool requested() const { return signal_ != 0; }
   // The stop signal was forwarded, unless its sender had already signalled every process.
   void delivered(Addressee addressee);
+  // Ctrl-C has reached the command's process group.
+  void delivered_by_terminal();
 
   struct Step {
     std::string reason_to_kill;       // empty: the tree may live on

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include <fcntl.h>
 #include <sys/prctl.h>
@@ -96,12 +97,20 @@ void WorkerTree::forward_to_group(int signal) {
   if (status_ || getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
 }
 
+void WorkerTree::prepare_stop(int signal) {
+  stop_signals_.insert(signal);
+  readers_.note_processes_heeding(signal);
+}
+
 void WorkerTree::forward_to_new_orphans(int signal, Orphans which) {
   const std::string self = own_proc_entry();
   // In the /proc of an outer PID namespace, the numbers mean other processes.
   if (which == Orphans::outside_group && self != std::to_string(getpid())) return;
-  for (const ProcessEntry& entry : descendant_proc_entries()) {
-    if (entry.parent != self) continue;
+  const std::vector<ProcessEntry> tree = descendant_proc_entries();
+  const std::set<std::string> spared =
+      stop_signals_.contains(signal) ? readers_.spared(tree) : std::set<std::string>();
+  for (const ProcessEntry& entry : tree) {
+    if (entry.parent != self || spared.contains(entry.name)) continue;
     if (which == Orphans::outside_group && getpgid(std::stoi(entry.name)) == command_) continue;
     if (signalled_orphans_[signal].insert(entry.name).second) signal_proc_entry(entry.name, signal);
   }

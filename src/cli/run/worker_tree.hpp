@@ -10,6 +10,7 @@
 
 #include "cli/run/inherited.hpp"
 #include "cli/run/launch.hpp"
+#include "cli/run/pipe_readers.hpp"
 #include "client/base/process.hpp"
 
 namespace ql3::cli::wrapper {
@@ -35,6 +36,8 @@ class WorkerTree {
   void forward(int signal);
   // The same for the command's process group.
   void forward_to_group(int signal);
+  // Call it before a stop signal is forwarded. A pipe's reader then gets that after the writer.
+  void prepare_stop(int signal);
   // Signals the orphans that this signal has not been forwarded to.
   enum class Orphans { all, outside_group };
   void forward_to_new_orphans(int signal, Orphans which);
@@ -54,6 +57,8 @@ class WorkerTree {
   Pipe death_guard_;
   std::optional<int> status_;
   std::map<int, std::set<std::string>> signalled_orphans_;  // their entries in /proc, by signal
+  std::set<int> stop_signals_;
+  PipeReaders readers_;
 };
 
 }  // namespace ql3::cli::wrapper

@@ -51,7 +51,7 @@ std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
     if (evidence.contains("presumption") && evidence["presumption"].is_string()) {
       return fmt::format(
           "{} {}{}", worker, evidence.value("presumption", ""),
-          evidence.contains("shutdown") ? "; it was shut down by SIGTERM or SIGINT" : "");
+          evidence.contains("shutdown") ? "; it was shut down by a stop signal" : "");
     }
     return fmt::format("{} is gone{}", worker, probe_reason(report));
   }

@@ -1,23 +1,24 @@
 """A shutdown, as in a deploy, is not a crash."""
 
+import os
 import re
 import shlex
 import signal
 
 from scenarios import postponed, spread
 from scenarios.hosts import Cluster
-from suite import needs_failed_state, only, scenario, send, until
+from suite import PROGRAM, needs_failed_state, only, scenario, send, until
 
 # For the scenarios that are not about the wait after a shutdown.
 NO_WAIT = ("--last-attempt-delay", "0")
 
 
-def signalled(site, name, job="long", *others, **keywords):
-    """A worker whose wrapper has recorded SIGTERM. The worker itself is stopped, so that it does not react."""
+def signalled(site, name, job="long", *others, stop=lambda wrapper: wrapper.terminate(), **keywords):
+    """A worker whose wrapper has recorded a stop signal. The worker itself is stopped, so that it does not react."""
     worker = site.hold(name, job, *others, **keywords)
     site.await_renewal(worker)
     send(worker.tree()[2:], signal.SIGSTOP)
-    worker.terminate()
+    stop(worker)
     until(lambda: site.incarnation(worker, "shutdown_until IS NOT NULL"), "the record of the signal")
     return worker
 
@@ -45,6 +46,47 @@ def deploys_are_no_crash_loop(site):
     site.ok(site.await_cause("long", "was shut down") and "retry delay" not in site.supervisor.output(), "the log says so, and nothing is delayed")
     site.has(site.ql3("explain", site.kind, site.ids["long"]), "was shut down", "so does ql3 explain")
     site.ok("crash loop" not in site.ql3("status"), "there is no crash loop")
+
+
+@scenario(ci=["river"], no_watcher=True)
+def sigquit_and_ctrl_c_are_shutdowns(site):
+    site.supervise(attach=NO_WAIT)
+    site.hold("survivor", "kept")
+    jobs = ("long", "other") if site.source.has_slots else ("long",)
+    keyboard, terminal = os.openpty()
+    on_terminal = site.folder / "on-terminal"
+    on_terminal.write_text(f'#!/bin/sh\nexec {PROGRAM} "$@" <>{os.ttyname(terminal)}\n')
+    on_terminal.chmod(0o755)
+    ways = {"sigquit": {"stop": lambda wrapper: wrapper.send_signal(signal.SIGQUIT)},
+            "ctrl-c": {"stop": lambda _: os.write(keyboard, b"\x03"), "program": on_terminal},
+            "ctrl-backslash": {"stop": lambda _: os.write(keyboard, b"\x1c"), "program": on_terminal}}
+    for number, (name, keywords) in enumerate(ways.items(), 1):
+        signalled(site, name, *jobs, **keywords).kill()
+        until(lambda: all(site.state(job) == "waiting" for job in jobs), "the requeues")
+        site.same({counts(site, job) for job in jobs}, {(0, number)}, f"{name} is a shutdown")
+    site.hold("crash", *jobs, program=on_terminal).kill()
+    until(lambda: all(site.state(job) == "waiting" for job in jobs), "the requeues")
+    site.same([{counts(site, job) for job in jobs}, site.starts("kept")], [{(1, 3)}, ["survivor"]], "a crash on a terminal is a death")
+    os.close(keyboard)
+    os.close(terminal)
+
+
+@scenario(only("db_scheduler", "db_scheduler_no_trigger", because="no other declared preset counts a crash"), ci=["db_scheduler"], no_watcher=True)
+def shutdown_is_no_failure_of_the_task(site):
+    def failures():
+        until(lambda: site.state("long") == site.state("other") == "waiting", "the requeues")
+        return site.db.rows("SELECT coalesce(consecutive_failures, 0), last_failure IS NOT NULL FROM scheduled_tasks ORDER BY task_instance")
+
+    # This is what release 1.10.0 has stored.
+    site.attach("--install-only", "--requeue", "picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = pg_catalog.now(), "
+                "last_failure = pg_catalog.now(), consecutive_failures = coalesce(consecutive_failures, 0) OPERATOR(pg_catalog.+) 1, "
+                "version = version OPERATOR(pg_catalog.+) 1")
+    site.supervise(attach=("--max-deaths", "6"))
+    site.hold("survivor", "kept")
+    signalled(site, "deployed", "long", "other").kill()
+    site.same(failures(), [(0, False)] * 3, "a shutdown is no failure")
+    site.hold("crash", "long", "other").kill()
+    site.same(failures(), [(0, False), (1, True), (1, True)], "a crash is one for each of its tasks")
 
 
 @scenario(ci=["pg_boss", "river", "delayed_job"], no_watcher=True)
