@@ -1,6 +1,6 @@
 -- Preset for db-scheduler (https://github.com/kagkarlsson/db-scheduler).
 --
--- Requeue does what the default handler, ReviveDeadExecution, does. The table has no failed state.
+-- Requeue and count_failure do what the default handler, ReviveDeadExecution, does. The table has no failed state.
 --
 -- Releases: db-scheduler 16
 -- Schema: public
@@ -11,8 +11,10 @@
 -- Queue: task_name
 -- Running: picked
 -- Requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = pg_catalog.now(),
--- Requeue: last_failure = pg_catalog.now(), consecutive_failures = coalesce(consecutive_failures, 0) OPERATOR(pg_catalog.+) 1,
 -- Requeue: version = version OPERATOR(pg_catalog.+) 1
+-- Former-requeue: picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = pg_catalog.now(),
+-- Former-requeue: last_failure = pg_catalog.now(), consecutive_failures = coalesce(consecutive_failures, 0) OPERATOR(pg_catalog.+) 1,
+-- Former-requeue: version = version OPERATOR(pg_catalog.+) 1
 -- Worker: picked_by
 -- Started: last_heartbeat
 -- Type: task_name
@@ -26,3 +28,21 @@
 -- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one
 -- with CancelDeadExecution, unless you exclude it:
 --   ql3 setup --preset db-scheduler --running "picked AND task_name <> 'NAME'"
+
+-- Section: install
+-- A failure handler may delete the task once this count reaches its limit. A user's --requeue may have its own rule.
+CREATE OR REPLACE FUNCTION ql3_home.count_failure(job_id text, job_keys text[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  its_name text;
+  its_instance text;
+BEGIN
+  IF 'consecutive_failures' = ANY (ql3_home.requeue_columns()) THEN
+    RETURN;
+  END IF;
+  SELECT task_name, task_instance INTO its_name, its_instance FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
+  PERFORM ql3_home.enter_owner_path();
+  EXECUTE format('UPDATE %s SET last_failure = $3, consecutive_failures = coalesce(consecutive_failures, 0) OPERATOR(pg_catalog.+) 1
+                   WHERE task_name OPERATOR(pg_catalog.=) $1 AND task_instance OPERATOR(pg_catalog.=) $2', 'ql3_queue.jobs')
+    USING its_name, its_instance, pg_catalog.now();
+END $$;

@@ -36,7 +36,6 @@ BEGIN
     DELETE FROM ql3_home.records WHERE (has_same_key AND row_xmin IS NULL AND deaths = 0) IS NOT TRUE;
     EXECUTE format('COMMENT ON TABLE %s IS %L', records, ql3_home.records_meaning());
   END IF;
-  EXECUTE format('COMMENT ON COLUMN %s.keys IS %L', records, (SELECT types FROM ql3_inline.key_types AS given));
   IF pg_typeof((NULL::ql3_home.records).id) <> 'ql3_queue.id_type'::regtype THEN
     DROP VIEW IF EXISTS ql3_home.source;
     DROP FUNCTION IF EXISTS ql3_home.running_jobs(boolean), ql3_home.listed_jobs(anyelement);

@@ -149,6 +149,14 @@ void qualify_stored_options(const TableOptions& declared, TableOptions& stored) 
   }
 }
 
+// A user's own --requeue stays as it is.
+void replace_former_requeue(const Preset& preset, TableOptions& stored) {
+  const std::string& former = preset.former_requeue;
+  if (!preset.declared || former.empty()) return;
+  if (stored.requeue == former || stored.requeue == without_catalog_names(former))
+    stored.requeue = preset.declared->requeue;
+}
+
 void choose_table_form(const AttachRequest& request, const std::string& preset,
                        TableOptions& options) {
   if (request.form == Form::trigger && !request.table.worker.value_or("").empty()) {
@@ -241,6 +249,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
     description.options = declared_options(named, table);
   }
   qualify_stored_options(declared_options(queue.preset, table), description.options);
+  replace_former_requeue(queue.preset, description.options);
   if (!is_new && preset == queue.preset.name) queue.stored_options = description.options;
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, known);
   if (request.table.then.value_or(description.options.then) != description.options.then) {
