@@ -20,6 +20,7 @@
 -- Waiting: delivered_at IS NULL AND queue_name <> 'failed'
 -- Due: available_at AT TIME ZONE 'UTC'
 -- Own-worker: NULL::text, delivered_at AT TIME ZONE 'UTC', NULL::timestamptz
+-- Often-unused: yes
 
 -- Section: notes
 -- Use a COMMAND such as: php bin/console messenger:consume async

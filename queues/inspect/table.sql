@@ -23,3 +23,8 @@ SELECT name FROM (
          LATERAL (SELECT name FROM ql3_optional.queue_takes AS t
                    WHERE taken_at > ql3_given.since() - interval '35 s') AS noted) AS served (name)
  WHERE EXISTS (SELECT FROM ql3_inline.any_take AS recent);
+
+-- A finished job may leave no row, but it has used the sequence of the column id.
+CREATE VIEW ql3_inline.never_used AS
+SELECT true AS is_unused FROM CAST(pg_get_serial_sequence('ql3_queue.jobs', 'id') AS regclass) AS ids
+ WHERE ids IS NOT NULL AND pg_sequence_last_value(ids) IS NULL AND NOT EXISTS (SELECT FROM ql3_queue.jobs);

@@ -3,10 +3,42 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "cli/remedy.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::findings {
+
+namespace {
+
+bool was_never_used(inspect::QueueReader& reader, const presets::Queue& queue) {
+  try {
+    return !reader.rows(queue, inspect::QueueReader::section(queue, "never_used")).empty();
+  } catch (const StoreError&) {
+    return false;  // A table that cannot be read may have jobs.
+  }
+}
+
+}  // namespace
+
+// An unused table must not fail the check of a deploy that has set up the application's real queue.
+Finding not_set_up_finding(inspect::QueueReader& reader, const presets::Queue& queue,
+                           bool has_registered_queue) {
+  const std::string& kind = queue.settings.kind;
+  const std::string fix = "run " + setup_command(kind);
+  const auto is_set_up = [](const presets::Queue& each) { return each.installed_revision != 0; };
+  const inspect::QueueSnapshot all = reader.queues();
+  if (queue.preset.is_often_unused &&
+      (has_registered_queue || std::ranges::any_of(all, is_set_up)) &&
+      was_never_used(reader, queue)) {
+    return advisory(warning("not_set_up",
+                            "ql3 is not set up for this queue, whose table has never held a job",
+                            "if you begin to use it, " + fix)
+                        .of(kind));
+  }
+  return advisory(failure("not_set_up", "ql3 is not set up for this queue", fix).of(kind));
+}
 
 // Only a warning, because a framework's migrations create job tables that many teams never use.
 Finding unreported_queue_finding(const presets::Queue& queue) {

@@ -10,6 +10,9 @@
 
 namespace ql3::cli::findings {
 
+// `has_registered_queue`: the database has a queue with a watcher, a supervisor or wrappers.
+Finding not_set_up_finding(inspect::QueueReader& reader, const presets::Queue& queue,
+                           bool has_registered_queue);
 Finding unreported_queue_finding(const presets::Queue& queue);
 Finding other_owner_finding(const presets::Queue& queue);
 // `obstacle` tells why this login cannot read that registry.
