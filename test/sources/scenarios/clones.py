@@ -2,7 +2,7 @@
 
 import re
 
-from suite import needs_trigger, scenario
+from suite import needs_trigger, only, scenario
 
 # It turns the copy of a running job into a waiting one, so that the reverse change is a take.
 UNTAKEN = {"procrastinate": "status = 'todo'", "pg_boss": "state = 'created'", "river": "state = 'available'", "oban": "state = 'available'"}
@@ -59,6 +59,39 @@ def copy_beside_the_table_changes_no_record(site):
         site.same(site.listed("kept", "incarnation"), before, f"the job keeps its worker after the copy's {statement.split()[0]}")
     writer.connection.close()
     site.db.rows(f"DROP TABLE {table}_copy")
+    victim.kill()
+    site.await_state("lost", "waiting")
+    site.same(site.state("kept"), "running", "only the dead worker's job is requeued")
+
+
+@scenario(only("pg_boss", "oban", "laravel", "tasks", because="the test cannot partition the other tables"), no_watcher=True, ci=("pg_boss",))
+def detached_partition_changes_no_record(site):
+    table = site.source.table
+    if site.kind == "pg_boss":
+        site.db.rows(f"CREATE TABLE {table}_old PARTITION OF {table} FOR VALUES IN ('old')")
+    else:
+        site.db.rows(f"""ALTER TABLE {table} RENAME TO {table}_new;
+                         CREATE TABLE {table} (LIKE {table}_new INCLUDING ALL) PARTITION BY RANGE (id);
+                         ALTER TABLE {table} ATTACH PARTITION {table}_new DEFAULT;
+                         CREATE TABLE {table}_old PARTITION OF {table} FOR VALUES FROM (MINVALUE) TO (0)""")
+    site.supervise(attach=("--max-deaths", "5"))
+    site.hold("survivor", "kept")
+    victim = site.hold("victim", "lost")
+    before = site.listed("kept", "incarnation, incarnation_state")
+    writer = site.connect(application_name=site.incarnation(victim, "left(id, 20)"))
+    writer.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+
+    trigger = site.db.value("SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = %s::regclass AND tgname = 'ql3_taken'", f"{table}_old")
+    site.db.rows(f"ALTER TABLE {table} DETACH PARTITION {table}_old; {trigger}")
+    writer.rows(f"INSERT INTO {table}_old SELECT * FROM {table} WHERE id::text = %s", site.ids["kept"])
+    if change := UNTAKEN.get(site.kind):
+        running = writer.value(f"SELECT state::text FROM {table}_old")
+        writer.rows(f"UPDATE {table}_old SET {change}; UPDATE {table}_old SET state = '{running}'")
+    writer.rows(f"UPDATE {table}_old SET id = id; COMMIT")
+    writer.connection.close()
+    site.same(site.listed("kept", "incarnation, incarnation_state"), before, "a snapshot from before the detach changes no job's worker")
+
+    site.db.rows(f"DROP TABLE {table}_old")
     victim.kill()
     site.await_state("lost", "waiting")
     site.same(site.state("kept"), "running", "only the dead worker's job is requeued")
