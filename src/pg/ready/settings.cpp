@@ -1,6 +1,7 @@
 // Settings of the server that a promise relies on. A setting that a role or database brings along counts as this
 // session has it.
 #include "pg/ready/ready.hpp"
+#include "pg/ready/setting_remedy.hpp"
 
 namespace ql3::pg {
 
@@ -14,45 +15,39 @@ struct setting_check {
   std::string_view for_recovery_level;
   std::string_view for_dispatch_level;  // empty: not needed for it
   std::string_view why;
-  std::string_view remedy;
+  std::string_view advised;  // an SQL constant
+  changed_for whom = changed_for::everyone;
 };
 
 constexpr std::string_view none{};
 
 constexpr setting_check checks[] = {
     {"fsync", "fsync", "on", none, level_warning, level_error,
-     "a system crash can lose or corrupt commits, so an action could run again",
-     "ALTER SYSTEM SET fsync = on, then reload."},
+     "a system crash can lose or corrupt commits, so an action could run again", "on"},
     {"full_page_writes", "full_page_writes", "on", none, level_warning, level_error,
-     "a system crash can leave a torn page, which makes dispatch records unreadable",
-     "ALTER SYSTEM SET full_page_writes = on, then reload."},
+     "a system crash can leave a torn page, which makes dispatch records unreadable", "on"},
     {"synchronous_commit", "synchronous_commit", none, "off", level_warning, none,
-     "a crash can lose recent claims and verdicts, so those jobs are checked again; dispatches are not affected",
-     "ALTER SYSTEM SET synchronous_commit = on, then reload."},
+     "a crash can lose recent claims and verdicts, so those jobs are checked again; dispatches are not affected", "on"},
     {"zero_damaged_pages", "zero_damaged_pages", "off", none, level_error, level_error,
-     "a damaged page would be read as empty, and its records would be lost", "SET it off."},
+     "a damaged page would be read as empty, and its records would be lost", "off"},
     {"ignore_checksum_failure", "ignore_checksum_failure", "off", none, level_error, level_error,
-     "a damaged page would be accepted as valid", "SET it off."},
+     "a damaged page would be accepted as valid", "off"},
     {"ignore_system_indexes", "ignore_system_indexes", "off", none, level_warning, level_warning,
-     "every call reads whole catalogs", "Start the server without it."},
+     "every call reads whole catalogs", "off"},
     {"session_replication_role", "session_replication_role", "origin", none, level_error, level_error,
-     "triggers do not fire, so append-only tables can be changed", "SET session_replication_role = origin."},
+     "triggers do not fire, so append-only tables can be changed", "origin", changed_for::callers_only},
     {"default_transaction_isolation", "default_transaction_isolation", "read committed|read uncommitted", none,
-     level_error, level_error, "claims and permits need read committed",
-     "Set default_transaction_isolation to 'read committed' for the role or database of these programs."},
+     level_error, level_error, "claims and permits need read committed", "'read committed'", changed_for::callers_only},
     {"default_transaction_read_only", "default_transaction_read_only", "off", none, level_error, level_error,
-     "every claim fails", "Set default_transaction_read_only to off for the role or database of these programs."},
+     "every claim fails", "off", changed_for::callers_only},
     {"autovacuum", "autovacuum", "on", none, level_warning, level_warning,
-     "dead rows of claims are never removed: every claim gets slower",
-     "ALTER SYSTEM SET autovacuum = on, then reload."},
+     "dead rows of claims are never removed: every claim gets slower", "on"},
     {"track_counts", "track_counts", "on", none, level_warning, level_warning, "autovacuum requires this setting",
-     "ALTER SYSTEM SET track_counts = on, then reload."},
+     "on"},
     {"claim_transaction_timeout", "ql3.claim_transaction_timeout", none, "0", level_warning, level_warning,
-     "a client that leaves a transaction open holds its jobs and locks indefinitely",
-     "ALTER SYSTEM RESET ql3.claim_transaction_timeout, or set a duration, then reload."},
+     "a client that leaves a transaction open holds its jobs and locks indefinitely", "5000"},
     {"dispatch_after_promotion", "ql3.dispatch_after_promotion", "halt", none, none, level_warning,
-     "after a promotion that lost commits a call can be made twice",
-     "ALTER SYSTEM RESET ql3.dispatch_after_promotion, then reload."},
+     "after a promotion that lost commits a call can be made twice", "halt"},
 };
 
 bool is_fine(const setting_check& each, std::string_view value) noexcept {
@@ -65,14 +60,17 @@ bool is_fine(const setting_check& each, std::string_view value) noexcept {
   }
 }
 
-constinit statement select_read_only_source{
-    "SELECT source IN ('user', 'database user', 'client', 'session') FROM pg_settings"
-    " WHERE name = 'default_transaction_read_only'"};
-
 // A DBA's login for monitoring is read-only on purpose, which tells nothing about the logins of the supervisors.
 bool is_read_only_observer(const setting_check& each) {
   return each.name == "default_transaction_read_only" && !granted_kinds(runtime | operators).any() &&
-         select_read_only_source.run(params()).boolean(0, 1);
+         is_set_for_this_login(each.setting);
+}
+
+std::string_view remedy_for(const setting_check& each) {
+  // With "on", commits that wait for nothing today would wait for standbys that may be gone.
+  bool const would_wait = each.name == "synchronous_commit" &&
+                          *call([] { return GetConfigOption("synchronous_standby_names", false, false); }) != '\0';
+  return setting_remedy(each.setting, would_wait ? "local" : each.advised, each.whom);
 }
 
 void report(readiness& to, const setting_check& each, std::string_view level, std::string_view needed_for) {
@@ -83,7 +81,7 @@ void report(readiness& to, const setting_check& each, std::string_view level, st
     detail << std::string_view(each.setting) << " = " << std::string_view(value == nullptr ? "unknown" : value);
     if (value != nullptr && is_fine(each, value)) to.good(which, detail.view());
     else if (is_read_only_observer(each)) to.good(which, (detail << ", only for this observer").view());
-    else to.bad(which, (detail << ": " << each.why).view(), each.remedy);
+    else to.bad(which, (detail << ": " << each.why).view(), remedy_for(each));
   });
 }
 
