@@ -2,11 +2,34 @@
 
 import importlib
 import sys
-from typing import Any, Union
+from typing import Any, Optional, Union
 
 from .loan import Loan
 from .pools import PsycopgPool
 from .routing import Pooled, Unpooled
+
+
+def _obey_test_guard(connections: Any, alias: str) -> None:
+    """Raises the test runner's error in a test that has no test database, where the alias names the real one."""
+    stand_in = connections.create_connection(alias)
+    stand_in.connect = lambda: None
+    stand_in.ensure_connection()  # Django and pytest-django replace this method. It must not run in an event loop.
+
+
+class _DjangoPool(PsycopgPool):
+    def __init__(self, connections: Any, alias: str):
+        super().__init__(connections[alias].pool)
+        self._connections, self._alias = connections, alias
+
+    def borrow(self, timeout: float) -> Optional[Loan]:
+        _obey_test_guard(self._connections, self._alias)
+        if self.pool.closed:  # Django opens its pool at first use.
+            self.pool.open()
+        return super().borrow(timeout)
+
+    def open_spare(self) -> Loan:
+        _obey_test_guard(self._connections, self._alias)
+        return super().open_spare()
 
 
 def from_alias(alias: str) -> Union[Pooled, Unpooled]:
@@ -16,12 +39,13 @@ def from_alias(alias: str) -> Union[Pooled, Unpooled]:
     wrapper = connections[alias]
     if wrapper.vendor != "postgresql":
         raise ValueError(f"the Django database {alias!r} is not PostgreSQL")
-    if pool := getattr(wrapper, "pool", None):
-        if pool.closed:  # Django opens its pool at first use.
-            pool.open()
-        return Pooled(PsycopgPool(pool))
+    if type(wrapper.connect).__name__ == "_DatabaseFailure":  # Before 5.1, Django guards only the test's own connection.
+        wrapper.connect()
+    if getattr(wrapper, "pool", None):
+        return Pooled(_DjangoPool(connections, alias))
 
     def connect() -> Loan:
+        _obey_test_guard(connections, alias)
         separate = connections.create_connection(alias)
         separate.connect()
         connection = separate.connection

@@ -6,6 +6,7 @@ REPLY_TIMEOUT = 10.0
 # Warnings of a commit that the standbys have not confirmed, or of a server that is stopping. A failover may undo the reply.
 UNCONFIRMED_COMMIT = ("01000", "57P01", "57P02")
 _TRANSIENT_CLASSES = ("Unconfirmed", "OperationalError", "InterfaceError", "InternalError")
+_TRANSIENT_TRANSACTION_STATES = ("25006", "25P03", "25P04")  # a standby, and two timeouts that end the session
 
 Row = list[Optional[str]]  # in PostgreSQL's text format; empty if there is no row
 
@@ -32,7 +33,10 @@ def _sqlstate(error: BaseException) -> str:
 
 def is_transient(error: BaseException) -> bool:
     """Whether a retry can help: a lost connection, a failover, a full disk. Uses the class names of the DB-API."""
-    if _sqlstate(error).startswith(("08", "25006", "40", "53", "55", "57", "58")) or isinstance(error, ConnectionError):
+    state = _sqlstate(error)
+    if state.startswith("25"):  # The drivers call this whole class InternalError, but a wrong isolation level stays wrong.
+        return state in _TRANSIENT_TRANSACTION_STATES
+    if state.startswith(("08", "40", "53", "55", "57", "58")) or isinstance(error, ConnectionError):
         return True
     return any(base.__name__ in _TRANSIENT_CLASSES for base in type(error).__mro__)
 
