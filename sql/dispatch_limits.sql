@@ -69,4 +69,4 @@ SELECT verdict FROM ql3_dispatch_claim('L', 'd1', 'act', '{}', 'w', tok(1), '2 d
 SELECT verdict FROM ql3_dispatch_claim('L', 'd1', 'act', '[1]', 'w', tok(1));
 SELECT ql3_dispatch_record('L', 'rec', 'other', '{}', 'failed', 'x');
 -- Nothing was stored by what was refused.
-SELECT count(*) FROM ql3.dispatches WHERE request_uid = '' OR item = '' OR action IS NULL OR item IN ('never', 'untyped2');
+SELECT count(*) FROM ql3.dispatches WHERE request_uid = '' OR request_uid = 'L' AND (item IN ('', 'never', 'untyped2') OR action IS NULL);

@@ -67,7 +67,7 @@ out = build/$(KIND)
 flags = $(language) -w -O0 -g1 -fPIC -fvisibility=hidden -fno-omit-frame-pointer $(sanitize.$(KIND))
 # Without optimization, clang compiles the programs in half the time of g++. Its TSan aborts when a forked child detaches a thread.
 compiler.address = $(CLANG)
-compiler.unoptimized = $(shell command -v $(CLANG))
+compiler.unoptimized := $(if $(filter unoptimized,$(KIND)),$(shell tools/find-clang))
 ccache := $(shell command -v ccache)
 compile = $(ccache) $(or $(compiler.$(KIND)),$(CXX)) $(flags)
 # A kernel with 32 bits of address randomization can load a position-independent program into ASan's heap.
@@ -105,7 +105,8 @@ build/bin/ql3: $(out)/bin/ql3
 build/bin/ql3_demo_worker: demo/worker.cpp
 	@mkdir -p $(@D)
 	@$(CXX) $(language) -o $@ $< -lpq
-demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
+demo-cli: build/bin/ql3 build/bin/ql3_demo_worker
+demo-extension: $(out)/ql3.so
 	@tools/make-pgroot '$(PG_CONFIG)' build/pgroot
 	@$(MAKE) -s -f extension.mk PG_CONFIG='$(PG_CONFIG)' update-scripts
 	@install -m 644 ql3*.control ql3*--*.sql "build/pgroot$$($(PG_CONFIG) --sharedir)/extension"
@@ -113,4 +114,4 @@ demo: build/bin/ql3 build/bin/ql3_demo_worker $(out)/ql3.so
 
 -include $(wildcard $(out)/*.d $(out)/extension/*.d)
 
-.PHONY: $(static_checks) other sanitized demo
+.PHONY: $(static_checks) other sanitized demo-cli demo-extension
