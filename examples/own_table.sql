@@ -28,7 +28,9 @@ CREATE VIEW lost_jobs AS
 SELECT id, attempt AS run_id, status, created_at, lease_expires_at AS lost_at, pid
 FROM jobs WHERE status = 'running' AND lease_expires_at <= statement_timestamp();
 
-CREATE FUNCTION job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
+-- In search_path, list each schema that your triggers use, none in which untrusted roles can create objects, and pg_temp last.
+CREATE FUNCTION job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE sql SET search_path = public, pg_temp AS
 $$ UPDATE public.jobs SET status = 'lost' WHERE id = judged_id AND attempt = judged_run::int
    AND lease_expires_at = judged_lost_at AND status = 'running' AND verdict = 'not_running' RETURNING true $$;
 

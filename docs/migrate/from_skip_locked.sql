@@ -9,7 +9,9 @@ SELECT id, id AS run_id, status, created_at, locked_until AS lost_at, locked_by,
   FROM public.jobs WHERE status IN ('running', 'dead') AND locked_until <= statement_timestamp();
 
 -- 3. What the old reaper did blindly is done only when a probe has said that the worker is gone.
-CREATE FUNCTION public.job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
+-- In search_path, list each schema that your triggers use, none in which untrusted roles can create objects, and pg_temp last.
+CREATE FUNCTION public.job_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE sql SET search_path = public, pg_temp AS
 $$ UPDATE public.jobs AS j SET status = 'lost', locked_by = NULL WHERE j.id = judged_id::bigint
       AND j.status IN ('running', 'dead') AND j.locked_until = judged_lost_at AND verdict = 'not_running' RETURNING true $$;
 SELECT ql3.ql3_attach_source('job', 'public.lost_jobs', 'public.job_lost(text,text,timestamptz,text,jsonb)', max_failures => 5);

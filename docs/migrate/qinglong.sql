@@ -28,8 +28,9 @@ LANGUAGE sql STABLE AS $$
 CREATE VIEW recovery.overdue_attempts AS SELECT * FROM recovery.list_overdue_attempts();
 
 -- Marks the attempt and its run as lost. Each of the two changes takes one version and one event of the run.
+-- In search_path, list each schema that your triggers use, none in which untrusted roles can create objects, and pg_temp last.
 CREATE FUNCTION recovery.mark_lost(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
-RETURNS boolean LANGUAGE plpgsql AS $$
+RETURNS boolean LANGUAGE plpgsql SET search_path = public, pg_temp AS $$
 DECLARE
   code constant text := 'CLUSTER_RECOVERY_EXECUTION_NOT_RUNNING';
   summary constant text := 'A probe found that the worker is not running';

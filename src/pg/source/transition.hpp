@@ -7,6 +7,7 @@
 #include "pg/session/session.hpp"
 #include "pg/source/deferred_constraints.hpp"
 #include "pg/source/rights.hpp"
+#include "pg/source/search_path.hpp"
 #include "pg/source/sources.hpp"
 
 namespace ql3::pg {
@@ -88,6 +89,7 @@ class transition {
       if (met_deferred_constraint(raised.data)) return run_end::met_deferred_constraint;
       timer.reset();
       explain_immediate_check(raised.data);
+      explain_unknown_name(raised.data, function_);
       throw;
     }
     return is_kept ? run_end::kept : run_end::declined;
