@@ -9,6 +9,7 @@
 #include "pg/server/own_statement.hpp"
 #include "pg/session/installation.hpp"
 #include "pg/session/session.hpp"
+#include "pg/session/test_database.hpp"
 #include "pg/source/plans.hpp"
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
@@ -29,6 +30,7 @@ void _PG_init(void) {
   ql3::pg::define_lineage_settings();
   ql3::pg::define_vanished_settings();
   ql3::pg::define_history_settings();
+  ql3::pg::define_testing_settings();
   ql3::pg::compat::reserve_settings("ql3");
   ql3::pg::watch_commits();
   ql3::pg::watch_extension();

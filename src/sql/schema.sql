@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 30a50ec5154657ed
+-- Scripts: 995eacf935885e11
 
 CREATE SCHEMA ql3;
 
@@ -538,12 +538,15 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
                     ql3_conclude_page,ql3_require_fence,ql3_observe,ql3_observe_one,ql3_dispatch_claim,ql3_dispatch_permit,
                     ql3_dispatch_extend,ql3_dispatch_settle,ql3_dispatch_reassert,ql3_dispatch_observe,
                     ql3_kinds,ql3_survey,ql3_survey_jobs,ql3_claim_jobs,ql3_heartbeat,ql3_report_workers,ql3_sightings,
-                    ql3_record_sightings,ql3_last_alive,ql3_stop_overdue}'::name[]),
-      ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_horizon,ql3_survey,ql3_survey_jobs}'),
+                    ql3_record_sightings,ql3_last_alive,ql3_stop_overdue,
+                    ql3_test_reset,ql3_test_advance,ql3_test_lose_outcome}'::name[]),
+      ('observer', '{ql3_observe,ql3_observe_one,ql3_dispatch_observe,ql3_live_lineage,ql3_live_backup,ql3_horizon,
+                     ql3_survey,ql3_survey_jobs}'),
       ('operator', '{ql3_dispatch_override,ql3_dispatch_record,ql3_confirm_promotion,ql3_halt_dispatch,
                      ql3_unhalt_dispatch,ql3_attach_source,ql3_detach_source,ql3_run_as_owner,ql3_pause,ql3_resume,ql3_import,ql3_prune,
                      ql3_stop_worker,ql3_stop_progress,ql3_start_postponed,ql3_dispatch_release,ql3_dispatch_acknowledge,
-                     ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_horizon}')) AS may(profile, functions)
+                     ql3_forget,ql3_requeue,ql3_release,ql3_park,ql3_release_page,ql3_live_lineage,ql3_live_backup,
+                     ql3_horizon}')) AS may(profile, functions)
     JOIN pg_proc AS f ON f.pronamespace = 'ql3'::regnamespace
                      AND f.proname = ANY (may.functions || '{ql3_explain,ql3_ready,ql3_verify,may_see,recent_claimers,
                                                             ql3_jobs,ql3_job_groups,ql3_job_details,ql3_find_dispatches,
@@ -1027,6 +1030,27 @@ CREATE FUNCTION ql3.ql3_survey_jobs(kind text, after_lost_at timestamp with time
     AS '$libdir/ql3', 'ql3_survey_jobs';
 
 COMMENT ON FUNCTION ql3.ql3_survey_jobs(kind text, after_lost_at timestamp with time zone, after_id text, batch integer, workers text[]) IS 'Returns the jobs of these workers (NULL: all) within one batch of ql3_survey. claim tells whether ql3_claim_jobs would take the job: now, early (only as an urgent job) or no. Writes nothing';
+
+CREATE FUNCTION ql3.ql3_test_advance(duration interval) RETURNS void
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_test_advance';
+
+COMMENT ON FUNCTION ql3.ql3_test_advance(duration interval) IS 'Ages claims, delays, history and dispatch attempts, as if that time had passed. For test databases only.';
+
+CREATE FUNCTION ql3.ql3_test_lose_outcome(request_uid text, item text) RETURNS void
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_test_lose_outcome';
+
+COMMENT ON FUNCTION ql3.ql3_test_lose_outcome(request_uid text, item text) IS 'Erases the outcome of an action and keeps its permit, as if its caller had died during the action. For test databases only.';
+
+CREATE FUNCTION ql3.ql3_test_reset() RETURNS void
+    LANGUAGE c
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_test_reset';
+
+COMMENT ON FUNCTION ql3.ql3_test_reset() IS 'Deletes everything that ql3 has recorded, except sources and profiles. For test databases only.';
 
 CREATE FUNCTION ql3.ql3_unhalt_dispatch(halt uuid, reason text) RETURNS text
     LANGUAGE c

@@ -96,7 +96,10 @@ std::optional<std::string_view> lost_permit(const uuid_value& installation) {
 
 void forget_permit(std::string_view request_uid) {
   kept_permit kept;
-  if (!read_kept(kept) || kept.request_uid != request_uid) return;
+  if (read_kept(kept) && kept.request_uid == request_uid) forget_last_permit();
+}
+
+void forget_last_permit() {
   char path[MAXPGPATH];
   name_file(path);
   (void)unlink(path);

@@ -14,6 +14,8 @@ std::optional<std::string_view> lost_permit(const uuid_value& installation);
 
 // Before the tombstones of a request are removed.
 void forget_permit(std::string_view request_uid);
+// Before all dispatches of a test database are removed.
+void forget_last_permit();
 
 // Called once from _PG_init.
 void watch_permits();

@@ -2,6 +2,7 @@
 // session has it.
 #include "pg/ready/ready.hpp"
 #include "pg/ready/setting_remedy.hpp"
+#include "pg/session/test_database.hpp"
 
 namespace ql3::pg {
 
@@ -48,6 +49,8 @@ constexpr setting_check checks[] = {
      "a client that leaves a transaction open holds its jobs and locks indefinitely", "5000"},
     {"dispatch_after_promotion", "ql3.dispatch_after_promotion", "halt", none, none, level_warning,
      "after a promotion that lost commits a call can be made twice", "halt"},
+    {"testing", "ql3.testing", "off", none, level_warning, level_warning,
+     "databases that are named for tests can be reset, so their actions can run again", "off"},
 };
 
 bool is_fine(const setting_check& each, std::string_view value) noexcept {
@@ -66,11 +69,18 @@ bool is_read_only_observer(const setting_check& each) {
          is_set_for_this_login(each.setting);
 }
 
+// Servers for tests often run without these, as under pg_virtualenv. Their records need not survive a crash.
+bool is_usual_in_tests(const setting_check& each) { return each.name == "fsync" || each.name == "full_page_writes"; }
+
 std::string_view remedy_for(const setting_check& each) {
   // With "on", commits that wait for nothing today would wait for standbys that may be gone.
   bool const would_wait = each.name == "synchronous_commit" &&
                           *call([] { return GetConfigOption("synchronous_standby_names", false, false); }) != '\0';
-  return setting_remedy(each.setting, would_wait ? "local" : each.advised, each.whom);
+  long_text remedy;
+  if (each.name == "testing") remedy << "Keep it only on a server without production data. ";
+  remedy << setting_remedy(each.setting, would_wait ? "local" : each.advised, each.whom);
+  if (is_usual_in_tests(each)) remedy << " For a server that only runs tests, see docs/5-extend/testing.md instead.";
+  return remedy.view();
 }
 
 void report(readiness& to, const setting_check& each, std::string_view level, std::string_view needed_for) {
@@ -81,6 +91,8 @@ void report(readiness& to, const setting_check& each, std::string_view level, st
     detail << std::string_view(each.setting) << " = " << std::string_view(value == nullptr ? "unknown" : value);
     if (value != nullptr && is_fine(each, value)) to.good(which, detail.view());
     else if (is_read_only_observer(each)) to.good(which, (detail << ", only for this observer").view());
+    else if (is_usual_in_tests(each) && is_test_database())
+      to.good(which, (detail << ", accepted in a test database").view());
     else to.bad(which, (detail << ": " << each.why).view(), remedy_for(each));
   });
 }

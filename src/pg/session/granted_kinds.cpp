@@ -127,6 +127,18 @@ void granted_kinds::require_some() const {
                   .view());
 }
 
+void granted_kinds::require_every() const {
+  if (every_) return;
+  refused const who = who_lacks(profiles_);
+  throw error(sqlstate::insufficient_privilege,
+              (message_text<384>() << "role " << quoted{who.role} << " does not have the profile " << who.profile
+                                   << " for all kinds")
+                  .view(),
+              (message_text<384>() << "The extension's owner can grant it: SELECT ql3.ql3_grant(" << who.argument
+                                   << ", '" << who.profile << "').")
+                  .view());
+}
+
 namespace {
 
 // A view asks it of each of its rows: the grants are read once for the query.

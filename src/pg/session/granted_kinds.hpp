@@ -30,6 +30,8 @@ class granted_kinds {
   void require(std::string_view kind) const;
   // 42501 without any.
   void require_some() const;
+  // 42501 if the grant is limited to some kinds, or missing.
+  void require_every() const;
 
  private:
   unsigned profiles_;
