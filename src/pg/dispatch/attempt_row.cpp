@@ -89,12 +89,14 @@ identity read_identity(const arguments& given, int action_position, int argument
   return what;
 }
 
-outcome read_outcome(std::string_view word, bool not_sent_allowed) {
+outcome read_outcome(std::string_view word, bool not_sent_allowed, bool is_by_caller) {
   std::optional<outcome> const known = parse_outcome(word);
   if (known && (not_sent_allowed || *known != outcome::not_sent)) return *known;
-  throw error(sqlstate::invalid_parameter, (message_text<256>() << "unknown outcome " << quoted{word}).view(),
-              not_sent_allowed ? "The outcomes are succeeded, failed, unknown and not_sent."
-                               : "The outcomes here are succeeded, failed and unknown.");
+  throw error(
+      sqlstate::invalid_parameter, (message_text<256>() << "unknown outcome " << quoted{word}).view(),
+      (message_text<128>() << "The outcomes here are succeeded, failed" << (not_sent_allowed ? ", not_sent" : "")
+                           << (is_by_caller ? ", interrupted" : "") << " and unknown.")
+          .view());
 }
 
 }  // namespace ql3::pg

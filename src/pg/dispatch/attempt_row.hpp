@@ -66,7 +66,7 @@ std::optional<std::string_view> word_of(const fact& value);
 
 identity read_identity(const arguments& given, int action_position, int arguments_position);
 item_name read_item(const arguments& given);
-// 22023 for another word; not_sent only where it is allowed.
-outcome read_outcome(std::string_view word, bool not_sent_allowed);
+// 22023 for another word; not_sent only where it is allowed. The hint for a caller also lists "interrupted".
+outcome read_outcome(std::string_view word, bool not_sent_allowed, bool is_by_caller = false);
 
 }  // namespace ql3::pg

@@ -71,7 +71,7 @@ struct settle_words {
 
 settle_words read_report(std::string_view word, bool not_sent_allowed) {
   if (word == interrupted_word) return {outcome::unknown, {}, {}, true};
-  return {read_outcome(word, not_sent_allowed), {}, {}};
+  return {read_outcome(word, not_sent_allowed, true), {}, {}};
 }
 
 // A repeat changes nothing, so the external system's time counts from the first report. A probe may check an ordinary

@@ -30,6 +30,10 @@ settlement read_request(const claim_name& name, std::string_view word, const cha
     asked.verdict = probe_verdict::unknown;
     note = "not_running is not a valid verdict for a dispatch";
   }
+  if (name.kind == dispatch_kind && parse_outcome(word) && !asked.verdict)
+    throw error(sqlstate::invalid_parameter,
+                (message_text<128>() << argument << " " << quoted{word} << " is the outcome of a dispatch").view(),
+                "To record what you observed, pass it to ql3_conclude with the same claim.");
   settle_request& how = asked.how;
   how.is_verdict = asked.verdict.has_value();
   how.as = asked.verdict ? disposition::retry : check_disposition(word, argument);
