@@ -14,7 +14,9 @@ SELECT id, id || '/' || packed_times AS run_id, status, created_at, silent_at AS
 FROM public.orders WHERE status = 'packing' AND silent_at <= statement_timestamp();
 
 -- Back into the queue, if it is still what was judged.
-CREATE FUNCTION requeue_order(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean LANGUAGE sql AS
+-- In search_path, list each schema that your triggers use, none in which untrusted roles can create objects, and pg_temp last.
+CREATE FUNCTION requeue_order(judged_id text, judged_run text, judged_lost_at timestamptz, verdict text, evidence jsonb)
+RETURNS boolean LANGUAGE sql SET search_path = public, pg_temp AS
 $$ UPDATE public.orders AS o SET status = 'waiting', worker = NULL, silent_at = 'infinity'
    WHERE o.id = judged_id AND o.status = 'packing' AND o.silent_at = judged_lost_at AND verdict = 'not_running' RETURNING true $$;
 

@@ -16,7 +16,7 @@ async function post(ql3, key, url, message, options = {}) {
   let hasRun = false;
   await ql3.once(key, async (signal) => {
     hasRun = true;
-    const timeout = AbortSignal.timeout(60_000);
+    const timeout = AbortSignal.timeout(20_000);
     const response = await fetch(url, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
@@ -24,7 +24,7 @@ async function post(ql3, key, url, message, options = {}) {
       redirect: 'manual',
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
     }).catch((error) => {
-      if (timeout.aborted) throw new Error('no response within 60 s');
+      if (timeout.aborted) throw new Error('no response within 20 s');
       throw UNREACHED.includes(error.cause?.code) ? new NotSent(error.cause.code) : error;
     });
     response.body?.cancel().catch(() => {});

@@ -23,8 +23,9 @@ TABLE stand;
 -- A replica that was too slow: another has judged meanwhile, and its late word changes nothing.
 UPDATE orders SET silent_at = now() - interval '1 min' WHERE id = 'silent';
 SELECT gen_random_uuid() AS mine \gset
-EXECUTE claim('replica-1', :'mine', '1 s') \gset
-SELECT :version AS slow, pg_sleep_until(:'expires_at') \gset
+EXECUTE claim('replica-1', :'mine', '30 s') \gset
+\set slow :version
+SELECT ql3.ql3_test_advance('30 s') \gset
 EXECUTE claim('replica-2', :'theirs', '30 s') \gset
 EXECUTE look_again(:'id', 'replica-2', :'theirs', :version);
 EXECUTE requeue(:'id', 'replica-1', :'mine', :slow, :'worker');

@@ -234,6 +234,8 @@ class DjangoTasks(Queue):
 
     def prepare(self):
         self.use_packages(install("once-frameworks", *FRAMEWORKS))
+        mail = self.folder / "mail.py"
+        mail.write_text(mail.read_text().replace('os.environ["DATABASE_URL"]', '"default"'))
         self.environment["DJANGO_SETTINGS_MODULE"] = "django_settings"
         self.execute(*self.command, "migrate")
 

@@ -1,0 +1,16 @@
+# A job for GitHub Actions. The project has ql3 as the submodule vendor/ql3, and template.sql in its top directory.
+name: tests
+on: push
+jobs:
+  tests:
+    runs-on: ubuntu-latest
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y git make python3-psycopg python3-pytest-xdist
+      - uses: actions/checkout@v4
+        with:
+          submodules: true
+      - run: make -C vendor/ql3 deps install-extension
+      - run: >
+          pg_virtualenv -o ql3.testing=on sh -ec 'psql -v ON_ERROR_STOP=1 -f template.sql;
+          PGUSER=shop PGPASSWORD=shop PYTHONPATH=vendor/ql3/clients/python python3 -m pytest -n 2 --ignore vendor'
