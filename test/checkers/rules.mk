@@ -83,7 +83,7 @@ $(out)/%.o: $(unified)/%.cpp test/checkers/rules.mk | $(embedded)
 $(out)/extension/%.o: $(unified)/%.cpp test/checkers/rules.mk
 	@mkdir -p $(@D)
 	@echo 'CXX $* ($(KIND), extension)'
-	@$(ccache) $(CXX) $(flags) -MMD -MP -c -o $@ $<
+	@$(ccache) $(or $(compiler.unoptimized),$(CXX)) $(flags) $(precompiled) -MMD -MP -c -o $@ $<
 
 $(out)/bin/ql3: $(call objects,core client cli)
 	@mkdir -p $(@D) $(out)/share/ql3 && ln -sfn ../../../../queues $(out)/share/ql3/queues
@@ -99,6 +99,16 @@ sanitized: $(out)/bin/unit $(if $(filter address,$(KIND)),$(out)/ql3.so $(out)/b
 
 # KIND=unoptimized, for `make demo` in a tree that has not been built: the extension, the CLI and the demo's worker
 # in their usual places. A later `make` replaces them.
+ifeq ($(KIND),unoptimized)
+flags += -g0
+# The extension's small units would spend most of their time on the server's headers.
+header = $(out)/extension/session.hpp
+$(call outputs,pg,$(out)/extension/%.o): precompiled = -include $(header)
+$(call outputs,pg,$(out)/extension/%.o): $(header).gch
+$(header).gch: $(call find,src/core src/pg,*.hpp) test/checkers/rules.mk
+	@mkdir -p $(@D) && echo '#include "pg/session/session.hpp"' >$(header)
+	@$(or $(compiler.unoptimized),$(CXX)) $(flags) -x c++-header -o $@ $(header)
+endif
 build/bin/ql3: $(out)/bin/ql3
 	@install -D $< $@
 	@mkdir -p build/share/ql3 && ln -sfn ../../../queues build/share/ql3/queues
