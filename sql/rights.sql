@@ -34,6 +34,7 @@ INSERT INTO calls (name, q) VALUES
   ('revoke', 'SELECT ql3.ql3_revoke(NULL, NULL)'),
   ('release_page', 'SELECT ql3.ql3_release_page(NULL, NULL, NULL, NULL)'),
   ('live_lineage', 'SELECT ql3.ql3_live_lineage()'),
+  ('live_backup', 'SELECT ql3.ql3_live_backup()'),
   ('explain', 'SELECT ql3.ql3_explain(NULL, NULL)'),
   ('horizon', 'SELECT ql3.ql3_horizon()'),
   ('select backlog', 'SELECT FROM ql3.backlog'),

@@ -82,25 +82,27 @@ int acknowledge_conflict(const DispatchAct& of) {
              "acknowledged");
 }
 
-// What a confirmation by the method asserts, in the server's own words; empty when nothing waits
-// for one.
+// What a confirmation by the method asserts, in the server's own words where it offers the method.
 std::string assertion(const DispatchAct& of) {
   Connection connection(connection_to(of.database));
   const Parameter parameters[] = {"%, '" + of.method + "', %"};
   const Result rows = connection.query(
-      "SELECT text FROM ql3.ql3_explain('dispatch', 'none')"
-      " WHERE topic = 'confirm' AND command LIKE $1::text",
+      "SELECT text, command LIKE $1::text FROM ql3.ql3_explain('dispatch', 'none')"
+      " WHERE topic = 'confirm' ORDER BY 2 DESC",
       parameters, act_limit);
-  return rows.rows() > 0 ? std::string(rows.text(0, 0)) : std::string();
+  if (rows.rows() == 0) return "covers earlier timelines (none needs confirmation now)";
+  if (rows.boolean(0, 1)) return std::string(rows.text(0, 0));
+  log::warn(
+      "this server was restored from a backup, which lacks every later action; "
+      "record those, and use the method drained");
+  return "asserts that no action has run since the backup";
 }
 
 int confirm_promotion(const DispatchAct& of) {
   const std::string asserts = assertion(of);
   if (!agreed(of.consent,
               fmt::format("confirm system identifier {}, timeline {}, by method {}; that {}",
-                          of.system_identifier, of.timeline, of.method,
-                          asserts.empty() ? "covers earlier timelines (none needs confirmation now)"
-                                          : asserts))) {
+                          of.system_identifier, of.timeline, of.method, asserts))) {
     return done;
   }
   const Parameter parameters[] = {of.system_identifier, std::to_string(of.timeline), of.method,

@@ -21,6 +21,7 @@ namespace ql3::cli {
 namespace {
 
 constexpr std::size_t cell_width = 60;
+constexpr std::size_t halt_width = 160;  // for the name of a restored backup
 
 struct Query {
   const char* name;
@@ -176,12 +177,13 @@ nlohmann::ordered_json value_of(const oncall::Row& row, int column, const std::s
   return text;
 }
 
-std::string shown(const nlohmann::ordered_json& value, const std::string& column) {
+std::string shown(const nlohmann::ordered_json& value, const std::string& column,
+                  std::size_t width) {
   if (value.is_null()) return "-";
   if (value.is_boolean()) return value.get<bool>() ? column : "-";
   const std::string text = printable(value.is_string() ? value.get<std::string>() : value.dump());
-  if (text.size() <= cell_width) return text;
-  return std::string(cut_text(text, cell_width - 1)) + "…";
+  if (text.size() <= width) return text;
+  return std::string(cut_text(text, width - 1)) + "…";
 }
 
 // Keeps the first four jobs that are running or will run again, as far as their queues tell.
@@ -272,7 +274,8 @@ void print_sections(const std::vector<Section>& sections, const std::string& dsn
     for (const auto& row : section.rows) {
       std::vector<std::string> line;
       for (const std::string& column : section.columns) {
-        line.push_back(shown(row[column], column));
+        line.push_back(
+            shown(row[column], column, section.name == "halted" ? halt_width : cell_width));
       }
       line[0].insert(0, "  ");
       lines.push_back(std::move(line));

@@ -1,9 +1,11 @@
 #include "pg/dispatch/lineage.hpp"
 
+#include "pg/dispatch/backup_label.hpp"
 #include "pg/dispatch/durability.hpp"
 #include "pg/dispatch/halt.hpp"
 #include "pg/dispatch/last_permit.hpp"
 #include "pg/server/compat.hpp"
+#include "pg/server/digest.hpp"
 #include "pg/server/extension.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/audit.hpp"
@@ -28,14 +30,15 @@ constexpr config_enum_entry after_promotion_words[] = {
   ROW ".system_identifier = $1 AND " ROW ".timeline = $2 AND " ROW ".database = $3 AND " ROW ".installation = $4"
 
 constinit statement insert_lineage{
-    "INSERT INTO ql3.dispatch_lineage (lineage, system_identifier, timeline, database, installation, seen_at)"
-    " VALUES ($5, $1, $2, $3, $4, $6) ON CONFLICT ON CONSTRAINT dispatch_lineage_key DO NOTHING",
+    "INSERT INTO ql3.dispatch_lineage (lineage, system_identifier, timeline, database, installation, seen_at, backup)"
+    " VALUES ($5, $1, $2, $3, $4, $6, $7) ON CONFLICT ON CONSTRAINT dispatch_lineage_key DO NOTHING",
     TEXTOID,
     INT8OID,
     OIDOID,
     UUIDOID,
     UUIDOID,
-    TIMESTAMPTZOID};
+    TIMESTAMPTZOID,
+    TEXTOID};
 
 // A lineage that is neither the live one nor covered by a confirmation made on the live one.
 constinit statement unconfirmed{
@@ -45,6 +48,19 @@ constinit statement unconfirmed{
     "                    WHERE " QL3_IS_LIVE("made") " AND l.lineage = ANY (c.covered))"
     " LIMIT 1",
     TEXTOID, INT8OID, OIDOID, UUIDOID};
+
+// The installations that a backup of the timeline $5 can have had, unless the live lineage is confirmed.
+constinit statement installations_before{
+    "SELECT l.installation FROM ql3.dispatch_lineage AS l"
+    " WHERE l.system_identifier = $1 AND l.database = $3 AND $2 IN (l.timeline, $5)"
+    "   AND NOT EXISTS (SELECT FROM ql3.dispatch_confirmations AS c"
+    "                     JOIN ql3.dispatch_lineage AS made ON made.lineage = c.lineage"
+    "                    WHERE " QL3_IS_LIVE("made") ")",
+    TEXTOID,
+    INT8OID,
+    OIDOID,
+    UUIDOID,
+    INT8OID};
 
 constinit statement insert_confirmation{
     "INSERT INTO ql3.dispatch_confirmations (lineage, covered, method, reason, actor, confirmed_at)"
@@ -79,15 +95,30 @@ void each_row(const char* name, Snapshot snapshot, Each each) {
 }
 
 enum lineage_column : int { lineage_id = 1, lineage_system, lineage_timeline, lineage_database, lineage_installation };
+constexpr int lineage_backup = 8;
 
 // REQUIRES: inside a leaf.
 uuid_value uuid_at(TupleTableSlot* row, int column) { return uuid_of(checked_column(row, column, UUIDOID)); }
 
-bool is_live(TupleTableSlot* row, const live_lineage& live) {
+bool is_of_live_installation(TupleTableSlot* row, const live_lineage& live) {
   return text_of(checked_column(row, lineage_system, TEXTOID)) == live.system_identifier &&
-         DatumGetInt64(checked_column(row, lineage_timeline, INT8OID)) == live.timeline &&
          DatumGetObjectId(checked_column(row, lineage_database, OIDOID)) == live.database &&
          uuid_at(row, lineage_installation) == live.installation;
+}
+
+bool records_other_backup(TupleTableSlot* row, const backup_label& backup) {
+  // The extension's scripts read the lineage before they add the column.
+  if (row->tts_tupleDescriptor->natts < lineage_backup) return false;
+  return slot_attisnull(row, lineage_backup) || text_of(checked_column(row, lineage_backup, TEXTOID)) != backup.name;
+}
+
+// Derived, not random, so that a session which cannot write sees the same new lineage as one that can.
+uuid_value installation_after_restore(const uuid_value& before, const backup_label& backup) {
+  unsigned char digest[digest_size];
+  request_bytes().add(uuid_text(before)).add(backup.name).digest(digest);
+  uuid_value after{};
+  std::memcpy(after.bytes, digest, sizeof after.bytes);
+  return after;
 }
 
 bool read_installation(uuid_value& installation) {
@@ -108,18 +139,26 @@ struct lineage_rows {
   bool has_live;
   uuid_value live;
   bool has_others;
+  bool is_restored;
 };
 
+// The server was restored if it has a label, and the live lineage recorded another one or none. A promoted standby has
+// a label too, but of an earlier timeline, and its own row then records that label. So where the live lineage has no
+// row yet, only a label of the live timeline shows a restore. A missing label is no evidence: anybody may delete it.
 lineage_rows read_rows(const live_lineage& live) {
+  std::optional<backup_label> const backup = backup_started_from();
   Snapshot const snapshot = fresh_snapshot();
   lineage_rows const found = call([&] {
     lineage_rows read{};
     each_row("dispatch_lineage", snapshot, [&](TupleTableSlot* row) {
-      if (is_live(row, live)) {
+      bool const is_ours = is_of_live_installation(row, live);
+      if (is_ours && DatumGetInt64(checked_column(row, lineage_timeline, INT8OID)) == live.timeline) {
         read.live = uuid_at(row, lineage_id);
         read.has_live = true;
+        read.is_restored = backup && records_other_backup(row, *backup);
       } else {
         read.has_others = true;
+        if (is_ours && !read.has_live) read.is_restored = backup && backup->timeline == live.timeline;
       }
     });
     return read;
@@ -143,6 +182,17 @@ Datum live_lineage_row(FunctionCallInfo fcinfo) {
     bool nulls[4] = {false, false, false, false};
     return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(descriptor), values, nulls));
   });
+}
+
+Datum live_backup_row(FunctionCallInfo fcinfo) {
+  result_set result(fcinfo);
+  if (RecoveryInProgress()) return Datum(0);
+  in_session([&] {
+    bool const is_unconfirmed = unconfirmed_restore(read_live_lineage()).has_value();
+    if (std::optional<backup_label> const backup = backup_started_from())
+      result_row().text(backup->name).boolean(is_unconfirmed).into(result);
+  });
+  return Datum(0);
 }
 
 Datum confirm_promotion(FunctionCallInfo fcinfo) {
@@ -189,7 +239,16 @@ live_lineage read_live_lineage() {
   live.database = MyDatabaseId;
   if (!read_installation(live.installation))
     throw error(sqlstate::internal_error, "ql3.installation is empty", "The extension was tampered with.");
-  lineage_rows const known = read_rows(live);
+  lineage_rows known = read_rows(live);
+  if (known.is_restored) {
+    // A newer session may have recorded the lineage without a label that this one still remembers.
+    forget_backup_label();
+    if (std::optional<backup_label> const backup = backup_started_from()) {
+      live.installation = installation_after_restore(live.installation, *backup);
+      live.is_provisional = true;
+      known = read_rows(live);
+    }
+  }
   if (known.has_live) live.row = known.live;
   live.has_others = known.has_others;
   return live;
@@ -198,20 +257,35 @@ live_lineage read_live_lineage() {
 live_lineage writing_lineage() {
   static constinit bool is_sound = false;  // once for a session: commits are lost only when the server starts anew
   live_lineage const live = read_live_lineage();
+  if (live.is_provisional) {
+    renew_installation(live.installation);
+    return read_live_lineage();
+  }
   if (is_sound) return live;
   is_sound = !lost_permit(live.installation);
   if (is_sound) return live;
-  renew_installation();
+  renew_installation(random_uuid());
   return read_live_lineage();
 }
 
 uuid_value ensure_lineage_row(const live_lineage& live) {
   if (live.row) return *live.row;
-  insert_lineage.write(live_params(live).add(uuid_datum(random_uuid())).time(clock_now()));
+  std::optional<backup_label> const backup = backup_started_from();
+  std::optional<std::string_view> const label = backup ? std::optional(backup->name) : std::nullopt;
+  insert_lineage.write(live_params(live).add(uuid_datum(random_uuid())).time(clock_now()).text(label));
   lineage_rows const found = read_rows(live);
   if (!found.has_live)
     throw error(sqlstate::lock_not_available, "another session is recording the lineage", "Repeat the call.");
   return found.live;
+}
+
+std::optional<std::string_view> unconfirmed_restore(const live_lineage& live) {
+  std::optional<backup_label> const backup = backup_started_from();
+  if (!backup || !live.has_others) return std::nullopt;
+  rows const before = installations_before.run(live_params(live).number(backup->timeline));
+  for (int at = 0; at < before.size(); ++at)
+    if (installation_after_restore(before.uuid(at, 1), *backup) == live.installation) return backup->name;
+  return std::nullopt;
 }
 
 std::optional<halt_reason> halted(const live_lineage& live) {
@@ -222,7 +296,15 @@ std::optional<halt_reason> halted(const live_lineage& live) {
   if (dispatch_after_promotion == after_promotion_allow || !live.has_others) return std::nullopt;
   rows const gap = unconfirmed.run(live_params(live));
   if (gap.empty()) return std::nullopt;
-  return halt_reason{"dispatch is halted: this database was promoted or restored", how_to_confirm(live)};
+  std::optional<std::string_view> const backup = unconfirmed_restore(live);
+  if (!backup) return halt_reason{"dispatch is halted: this database was promoted or restored", how_to_confirm(live)};
+  message_text<256> message;
+  message << "dispatch is halted: this server was restored from the backup of " << *backup;
+  message_text<512> hint;
+  hint << "Actions since the backup have no record. Record them, and then run SELECT ql3.ql3_confirm_promotion('"
+       << live.system_identifier << "', " << live.timeline
+       << ", 'drained', reason); see docs/4-at-most-once/failover.md.";
+  return halt_reason{keep_text(message.view()), keep_text(hint.view())};
 }
 
 std::string_view how_to_confirm(const live_lineage& live) {
@@ -244,4 +326,5 @@ void define_lineage_settings() {
 }  // namespace ql3::pg
 
 QL3_FUNCTION(ql3_live_lineage, ql3::pg::live_lineage_row)
+QL3_FUNCTION(ql3_live_backup, ql3::pg::live_backup_row)
 QL3_FUNCTION(ql3_confirm_promotion, ql3::pg::confirm_promotion)

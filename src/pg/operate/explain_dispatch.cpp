@@ -169,6 +169,8 @@ std::string_view assertion_of(std::string_view method) {
 void say_promotion(explanation& to) {
   live_lineage const live = read_live_lineage();
   for (std::string_view method : {std::string_view("synchronous"), std::string_view("drained")}) {
+    // A backup lacks every commit since it was taken, whatever the replication was.
+    if (method == "synchronous" && unconfirmed_restore(live)) continue;
     long_text command;
     command << "SELECT ql3.ql3_confirm_promotion('" << live.system_identifier << "', " << live.timeline << ", '"
             << method << "', ";

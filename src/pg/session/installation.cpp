@@ -72,9 +72,9 @@ uuid_value const& installation_id() {
   return installation;
 }
 
-void renew_installation() {
+void renew_installation(const uuid_value& id) {
   static constinit statement write_id{"UPDATE ql3.installation SET installation = $1", UUIDOID};
-  write_id.write_one(params().add(uuid_datum(random_uuid())));
+  write_id.write_one(params().add(uuid_datum(id)));
   // As if the catalog had changed: that voids what sessions remember.
   call([] {
     Relation const relations = table_open(RelationRelationId, AccessShareLock);

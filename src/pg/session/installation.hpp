@@ -15,7 +15,7 @@ void require_same_version();
 uuid_value const& installation_id();
 
 // Gives the installation another id, with which another history begins. All sessions learn of it at the commit.
-void renew_installation();
+void renew_installation(const uuid_value& id);
 
 // A recovery token as this installation knows it: what a dump brings along from another one, or a template copy from
 // another database, is no claim here.
