@@ -85,6 +85,7 @@ std::span<const listed_job> read_job_range(source_reader& reader, job_range rang
     }));
     params const given = params().time(position.lost_at).text(position.id).number(job_batch_size);
     jobs = keep_listed_jobs(run_plan(plan.get(), given, 0, sight::fresh));
+    reader.note_row_security(plan.get());
   };
   return reader.read_with(body) ? jobs : std::span<const listed_job>();
 }

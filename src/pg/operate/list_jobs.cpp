@@ -181,6 +181,7 @@ void count_job_groups(const source& from, result_set& result) {
     row.text((message_text<320>() << std::string_view(reader.why().message) << " (SQLSTATE "
                                   << std::string_view(reader.why().sqlstate) << ")")
                  .view());
+  else if (reader.is_partial()) row.text(reader.on_row_security().what);
   else row.null();
   row.boolean(seen > counted_jobs_max).into(result);
 }

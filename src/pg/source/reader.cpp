@@ -200,6 +200,8 @@ bool source_reader::is_sound(const source_row& row) {
   return flaw == nullptr;
 }
 
+void source_reader::note_row_security(SPIPlanPtr plan) { policy_of_ = table_with_policy(plan); }
+
 source_reader::advice source_reader::on_row_security() const {
   return call([&] {
     const char* const schema = get_namespace_name(get_rel_namespace(policy_of_));
@@ -266,7 +268,7 @@ listed_rows source_reader::read_page(const place& after, int limit, bool whole, 
       if (run_plan(plans.alike, params(), 1, sight::fresh).empty()) refuse_other_order();
       plans.is_alike = true;
     }
-    policy_of_ = table_with_policy(plan);
+    note_row_security(plan);
     typed_rows<source_layout> const typed(found, col_further);
     for (int at = 0; at < found.size() && at < page_rows_max; ++at) {
       source_row const row = typed[at];

@@ -69,6 +69,8 @@ class source_reader {
   bool is_far() const noexcept { return is_far_; }
   // Whether row security of a table behind the source decides which rows its owner sees, with the words for it.
   bool is_partial() const noexcept { return OidIsValid(policy_of_); }
+  // A body of read_with() calls this after it has run a plan of its own, so that is_partial() covers that read.
+  void note_row_security(SPIPlanPtr plan);
   struct advice {
     std::string_view what;
     std::string_view remedy;
