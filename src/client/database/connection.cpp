@@ -115,8 +115,10 @@ struct Connection::Link {
     owner.link_ = std::make_unique<Link>(open_libpq(options, limit, encoding, options.read_write));
     if (may_be_on_former_primary(owner.link_->connection) &&
         Result(exchange(owner, is_read_only_server_query, {}, until)).boolean(0, 0)) {
+      const bool has_several_hosts = lists_several_hosts(owner.link_->connection);
       owner.drop();
-      owner.link_ = std::make_unique<Link>(open_preferring_writes(options, limit, encoding));
+      owner.link_ = std::make_unique<Link>(
+          open_preferring_writes(options, limit, encoding, has_several_hosts));
     }
     bool may_cancel = true;
     if (cancels_through_pooler(owner.link_->connection)) {

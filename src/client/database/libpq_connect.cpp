@@ -207,12 +207,29 @@ bool may_be_on_former_primary(PGconn* connection) {
   return false;
 }
 
+bool lists_several_hosts(PGconn* connection) {
+  const Parsed settings(PQconninfo(connection), PQconninfoFree);
+  if (!settings) throw std::bad_alloc();
+  for (const PQconninfoOption* entry = settings.get(); entry->keyword != nullptr; ++entry) {
+    const std::string_view keyword = entry->keyword;
+    if ((keyword != "host" && keyword != "hostaddr") || entry->val == nullptr) continue;
+    if (std::string_view(entry->val).find(',') != std::string_view::npos) return true;
+  }
+  return false;
+}
+
 LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,
-                                       const char* client_encoding) {
+                                       const char* client_encoding, bool has_several_hosts) {
   try {
     return open_libpq(options, limit, client_encoding, true);
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::read_only) throw;
+  }
+  // The jobs are on the host that took over, so this server's old rows must not pass a check.
+  if (has_several_hosts) {
+    throw StoreError(StoreCode::read_only,
+                     "no host is writable, and the one that answers may be a former primary",
+                     failure_word::former_primary);
   }
   return open_libpq(options, limit, client_encoding, false);
 }

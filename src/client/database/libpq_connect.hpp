@@ -25,8 +25,11 @@ inline constexpr const char* is_read_only_server_query =
     "SELECT setting = 'on' AND source NOT IN ('user', 'database user', 'client', 'session')"
     " FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only'";
 
-// Connects to a writable host, or else to the one that the options select.
+bool lists_several_hosts(PGconn* connection);
+
+// Connects to a writable host. Without one, it connects to the read-only server that the options
+// select, unless they list several hosts.
 LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,
-                                       const char* client_encoding);
+                                       const char* client_encoding, bool has_several_hosts);
 
 }  // namespace ql3
