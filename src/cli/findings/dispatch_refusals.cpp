@@ -29,13 +29,32 @@ SELECT source IN ('user', 'database user', 'client', 'session')
            AND pg_catalog.has_function_privilege(nullif(setrole, 0::oid), f.oid, 'EXECUTE'))
   FROM pg_catalog.pg_settings WHERE name = $1::text)";
 
+// Whether the session's role has the profile runtime for dispatch. ql3_kinds() raises an error for
+// a role without that profile.
+bool may_dispatch(Connection& control) {
+  constexpr const char* has_profile =
+      "SELECT pg_catalog.has_function_privilege(pg_catalog.to_regprocedure('ql3.ql3_kinds()'),"
+      " 'EXECUTE') IS TRUE";
+  constexpr const char* has_kind =
+      "SELECT EXISTS (SELECT FROM ql3.ql3_kinds() WHERE kind = 'dispatch')";
+  return oncall::fetch(control, has_profile).at(0).flag(0) &&
+         oncall::fetch(control, has_kind).at(0).flag(0);
+}
+
 std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& check) {
   Finding finding = failure("dispatch_refused", check.detail, check.remedy).of("dispatch");
   finding.title = "ql3 dispatch refuses every action";
   // The check of a setting has that setting's name.
   for (const oncall::Row& origin : oncall::fetch(control, setting_origin_query, {check.name})) {
-    // A login for monitoring is often read-only, which says nothing about the application's.
-    if (origin.flag(0)) return std::nullopt;
+    if (origin.flag(0)) {
+      // A login for monitoring is often read-only, which says nothing about the application's.
+      if (check.name != "default_transaction_isolation" || !may_dispatch(control))
+        return std::nullopt;
+      // The callers may have another role, so this is no failure.
+      finding.severity = Severity::warn;
+      finding.title = "ql3 dispatch refuses the actions of this role";
+      return finding;
+    }
     if (!origin.has(1)) continue;
     // An application that is serializable by default gives its callers a setting of their own.
     finding.severity = Severity::warn;
