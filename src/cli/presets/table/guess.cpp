@@ -150,8 +150,41 @@ struct Meanings {
   std::vector<std::string> waiting;
   std::vector<std::string> failed;
   std::vector<std::string> assumed;  // those of them that the table does not show
+  std::vector<std::string> unclassified;
   bool has_rows = false;
 };
+
+// The labels that have no known meaning, each once.
+std::vector<std::string> unclassified_labels(const StateColumn& status, const Meanings& values,
+                                             const std::vector<std::string>& labels) {
+  std::vector<std::string> seen =
+      labels_like(labels, {"done", "completed", "complete", "finished", "succeeded", "success",
+                           "successful", "ok", "cancelled", "canceled", "skipped", "discarded"});
+  for (const auto* known : {&values.running, &values.waiting, &values.failed})
+    seen.insert(seen.end(), known->begin(), known->end());
+  seen.push_back(status.initial);
+  std::vector<std::string> others;
+  for (const std::string& label : labels) {
+    if (std::ranges::count(seen, label) > 0) continue;
+    seen.push_back(label);
+    others.push_back(label);
+  }
+  return others;
+}
+
+// A job in a state that --running leaves out is never recovered, and no check can notice that.
+std::string unclassified_note(const StateColumn& status, const std::vector<std::string>& labels) {
+  constexpr std::size_t named_max = 12;
+  std::vector<std::string> named;
+  for (const std::string& label : labels) {
+    if (named.size() < named_max) named.push_back(sql_literal(label));
+  }
+  if (labels.size() > named_max) named.push_back(fmt::format("{} more", labels.size() - named_max));
+  return fmt::format(
+      "{} also has values of unknown meaning ({}), so add to --running each one in which a worker "
+      "holds the job",
+      status.sql, fmt::join(named, ", "));
+}
 
 Meanings meanings_of(const StateColumn& status, std::vector<std::string> labels) {
   Meanings values;
@@ -162,10 +195,11 @@ Meanings meanings_of(const StateColumn& status, std::vector<std::string> labels)
                            "picked", "working", "claimed", "locked", "taken"});
   values.waiting = labels_like(labels, {"queued", "pending", "ready", "waiting", "available",
                                         "todo", "enqueued", "new", "created", "scheduled"});
-  if (!values.has_rows && std::ranges::count(values.waiting, status.initial) > 0)
-    values.waiting = {status.initial};
   values.failed =
       labels_like(labels, {"crashed", "failed", "failure", "fail", "error", "errored", "aborted"});
+  values.unclassified = unclassified_labels(status, values, labels);
+  if (!values.has_rows && std::ranges::count(values.waiting, status.initial) > 0)
+    values.waiting = {status.initial};
   if (!status.is_free_text) return values;
 
   // Django and SQLAlchemy keep the choices of a text column in the application.
@@ -190,6 +224,8 @@ Guess guess_transition(const ConnectionOptions& database, const TableName& table
   std::vector<std::string> targets = fails ? values.failed : values.waiting;
   if (fails && targets.size() > 1) targets.resize(1);
   guess.assignments = {status_clause(status, targets, fails ? "failed" : "waiting", guess)};
+  if (!values.unclassified.empty())
+    guess.conditions.push_back(unclassified_note(status, values.unclassified));
   if (values.running.empty() || targets.empty()) return guess;
 
   guess.has_labels = std::ranges::count(values.assumed, values.running.front()) == 0;
