@@ -3,7 +3,8 @@
 -- queue stops. Without --fail-when, such a job is therefore left for the operator.
 
 -- Each counter that has a constraint, or a domain that may have one. A column is a counter if a take
--- was seen to change it by one, or else if its name says so.
+-- was seen to change it by one, or else if its name says so. One that --running reads and --requeue
+-- sets is the job's state, although a take may change it from 0 to 1.
 CREATE OR REPLACE FUNCTION ql3_home.counter_limits()
 RETURNS TABLE (counter name, step integer, rule text, condition text, columns name[])
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
@@ -29,6 +30,7 @@ BEGIN
                                 WHEN a.attname ~* 'left|remaining' THEN -1
                                 ELSE 1 END)) AS counts (step)
    WHERE a.attrelid = to_regclass('ql3_queue.jobs') AND a.attnum > 0 AND counts.step IS NOT NULL
+     AND NOT (a.attname = ANY (ql3_home.running_columns()) AND a.attname = ANY (ql3_home.requeue_columns()))
    ORDER BY 1, 3;
 END $$;
 

@@ -18,6 +18,9 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT @has_pid@ $$;
 CREATE OR REPLACE FUNCTION ql3_home.key_names() RETURNS name[]
 LANGUAGE sql IMMUTABLE AS $$ SELECT @key_names@ $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.running_columns() RETURNS text[]
+LANGUAGE sql IMMUTABLE AS $$ SELECT @running_columns@::text[] $$;
+
 CREATE OR REPLACE FUNCTION ql3_home.requeue_columns() RETURNS name[]
 LANGUAGE sql IMMUTABLE AS $$ SELECT @requeue_columns@::name[] $$;
 

@@ -5,9 +5,6 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT @inserter_runs@ $$;
 CREATE OR REPLACE FUNCTION ql3_home.key_is_id() RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$ SELECT @key_is_id@ $$;
 
-CREATE OR REPLACE FUNCTION ql3_home.running_columns() RETURNS text[]
-LANGUAGE sql IMMUTABLE AS $$ SELECT @running_columns@::text[] $$;
-
 CREATE OR REPLACE FUNCTION ql3_home.lock_columns() RETURNS text[]
 LANGUAGE sql IMMUTABLE AS $$ SELECT @lock_columns@::text[] $$;
 
