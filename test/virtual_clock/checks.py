@@ -159,6 +159,19 @@ def failing_job_backs_off(world):
 
 
 @case(*ALONE)
+def each_wrapper_logs_an_error_once(world):
+    def errors(wrapper):
+        world.rows(f"UPDATE {HOME}_recovery_tries SET tried_at = now() - interval '1 min'")
+        replies = [wrapper.call("recover")[0][0] for _ in range(6)]
+        return [job["id"] for reply in replies for job in reply.get("jobs", ())]
+
+    first, second = start(world), start(world)
+    with with_trigger(world, "UPDATE ON jobs FOR EACH ROW WHEN (NEW.status = 'queued')", "RAISE 'no'"):
+        Host.exit(start(world).take(1))
+        assert [errors(each) for each in (first, first, second, first)] == [["1"], [], ["1"], []]
+
+
+@case(*ALONE)
 def smaller_batch_follows_a_timeout(world):
     live = start(world)
     Host.exit(take_many(start(world), 1, 20))

@@ -116,7 +116,7 @@ struct ChildReport {
 // The result of incarnation_recover in queues/common/recovery-check.sql.
 struct Check {
   enum class Next : std::uint8_t { done, more, busy };
-  enum class Fate : std::uint8_t { requeued, ended, error };
+  enum class Fate : std::uint8_t { requeued, ended, error, left };
 
   struct Job {
     std::string id;

@@ -32,6 +32,22 @@ def statement_shares_the_transaction(site):
     site.same((resets(site), site.starts("kept")), ([site.ids["lost"]], ["survivor"]), "it runs once, with the row of the requeued job")
 
 
+@scenario(only("no_watcher", because="the limit is a wrapper's"), no_watcher=True, ci=["river"])
+def slow_statement_is_reported(site):
+    site.sql("CREATE TABLE naps (seconds int); INSERT INTO naps VALUES (6)")
+    site.supervise(attach=("--then", "SELECT pg_sleep(seconds) FROM naps"))
+    site.hold("survivor", "kept")
+    site.hold("victim", "lost").kill()
+    # The victim's wrapper makes the first try, and exits before its result.
+    line = until(lambda: next((each for process in site.processes for each in process.output().splitlines() if "cannot recover" in each), None),
+                 "a wrapper's log")
+    for place, text in ("the log", line), ("doctor", site.ql3("doctor", codes=(1,))):
+        site.has(text, "allows 4s for a requeue, including --then", f"{place} names the option and the limit")
+    site.same(site.state("lost"), "running", "the requeue is undone")
+    until(lambda: site.start(PROGRAM, "requeue", site.kind, site.ids["lost"], "--reason", "slow", "--yes").wait(DEADLINE) == 0, "the advised requeue")
+    site.same((site.state("lost"), site.starts("kept")), ("waiting", ["survivor"]), "the advised command requeues it, and no other job")
+
+
 @scenario(only("no_watcher", because="it tests the setup"), needs_failed_state, no_watcher=True, extended=True)
 def setup_checks_the_statement(site):
     site.supervise()
