@@ -91,7 +91,7 @@ void TagCheck::report_arrival(const TaggedSessions& sessions, bool is_pooled) {
     log::warn(
         "the worker connects from another address than ql3 run; if that is a pooler, its jobs "
         "are protected only with application_name_add_host = 1 in PgBouncer, or with "
-        "--trust-pooler");
+        "--trust-pooler, which is safe only if every client sets an application_name");
   } else if (!is_pooled || sessions.suffixed || !sessions.tagged) {
     announce_at_ = launch_.now();
   }
