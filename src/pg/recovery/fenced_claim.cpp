@@ -19,7 +19,7 @@ bool holds(const claim_name& name, const locked_control& row, instant clock) {
                 (message_text<256>() << "the claim of " << name.kind << " " << quoted{name.id}
                                      << " was made in this transaction")
                     .view(),
-                "Commit the claim before checking the worker.");
+                "Commit the claim before checking the worker. A test must commit too: see docs/5-extend/testing.md.");
   return check_fence(core, name.as_fence(), clock) == fence_result::holds;
 }
 

@@ -1,6 +1,7 @@
 #include "pg/session/transaction.hpp"
 
 #include "pg/server/compat.hpp"
+#include "pg/session/separate_role.hpp"
 
 extern "C" {
 #include "replication/syncrep.h"
@@ -45,12 +46,14 @@ void require_writable(const char* what) {
 
 void require_read_committed(const char* what) {
   if (!IsolationUsesXactSnapshot()) return;
+  std::string_view remedy = "Call it outside this transaction, or after BEGIN ISOLATION LEVEL READ COMMITTED.";
+  if (DefaultXactIsoLevel >= XACT_REPEATABLE_READ)
+    remedy = separate_role_remedy("default_transaction_isolation", "'read committed'");
   throw error(sqlstate::invalid_transaction_state,
               (message_text<256>() << what << "() needs isolation level read committed, not "
                                    << (XactIsoLevel == XACT_SERIALIZABLE ? "serializable" : "repeatable read"))
                   .view(),
-              "SET TRANSACTION ISOLATION LEVEL READ COMMITTED before the first statement, or call it outside a "
-              "transaction block.");
+              remedy);
 }
 
 std::int64_t transaction_mark(bool assign) {
