@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 995eacf935885e11
+-- Scripts: 8b306d7fefd4050b
 
 CREATE SCHEMA ql3;
 
@@ -806,6 +806,13 @@ CREATE FUNCTION ql3.ql3_last_alive(kind text) RETURNS SETOF ql3.worker_last_aliv
     AS '$libdir/ql3', 'ql3_last_alive';
 
 COMMENT ON FUNCTION ql3.ql3_last_alive(kind text) IS 'For each row of ql3.workers, the last check if it found the worker alive, and otherwise when the result changed. A starting supervisor reads this, so that the time to recovery includes its own downtime';
+
+CREATE FUNCTION ql3.ql3_live_backup() RETURNS TABLE(backup text, needs_confirmation boolean)
+    LANGUAGE c STABLE ROWS 1 PARALLEL RESTRICTED
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS '$libdir/ql3', 'ql3_live_backup';
+
+COMMENT ON FUNCTION ql3.ql3_live_backup() IS 'Names the base backup from which this server was last started, by its start time and WAL location. needs_confirmation is true after a restore that kept the timeline, until it is confirmed. Returns no row on a standby, or without the file backup_label.old.';
 
 CREATE FUNCTION ql3.ql3_live_lineage() RETURNS ql3.lineage
     LANGUAGE c STABLE PARALLEL RESTRICTED
@@ -1810,10 +1817,13 @@ CREATE TABLE ql3.dispatch_lineage (
     installation uuid NOT NULL,
     seen_at timestamp with time zone NOT NULL,
     protocol smallint DEFAULT 1 NOT NULL,
+    backup text COLLATE pg_catalog."C",
     CONSTRAINT dispatch_lineage_timeline_check CHECK ((timeline > 0))
 );
 
 COMMENT ON TABLE ql3.dispatch_lineage IS 'Database histories that wrote dispatches. One that is neither current nor confirmed halts dispatch.';
+
+COMMENT ON COLUMN ql3.dispatch_lineage.backup IS 'The backup from which the server had last been started, as ql3_live_backup names it. Another one means a restore.';
 
 CREATE VIEW ql3.dispatch_halted WITH (security_barrier='true') AS
  SELECT h.halt,
@@ -1826,15 +1836,24 @@ CREATE VIEW ql3.dispatch_halted WITH (security_barrier='true') AS
 UNION ALL
  SELECT NULL::uuid AS halt,
     'promoted or restored'::text AS cause,
-    format('rows of system identifier %s, timeline %s, are not covered by a confirmation'::text, l.system_identifier, l.timeline) AS reason,
+        CASE
+            WHEN (restored.backup IS NOT NULL) THEN format('this server was restored from the backup of %s, and is not confirmed'::text, restored.backup)
+            ELSE format('rows of system identifier %s, timeline %s, are not covered by a confirmation'::text, min(l.system_identifier), min(l.timeline))
+        END AS reason,
     NULL::text AS actor,
-    l.seen_at AS since
-   FROM (ql3.dispatch_lineage l
+    max(l.seen_at) AS since
+   FROM ((ql3.dispatch_lineage l
      CROSS JOIN ql3.ql3_live_lineage() live(system_identifier, timeline, database, installation))
+     LEFT JOIN ql3.ql3_live_backup() restored(backup, needs_confirmation) ON (restored.needs_confirmation))
   WHERE (ql3.may_see('dispatch'::text) AND (live.system_identifier IS NOT NULL) AND ((l.system_identifier IS DISTINCT FROM live.system_identifier) OR (l.timeline IS DISTINCT FROM live.timeline) OR (l.database IS DISTINCT FROM live.database) OR (l.installation IS DISTINCT FROM live.installation)) AND (COALESCE(current_setting('ql3.dispatch_after_promotion'::text, true), 'halt'::text) <> 'allow'::text) AND (NOT (EXISTS ( SELECT
            FROM (ql3.dispatch_confirmations c
              JOIN ql3.dispatch_lineage made ON ((made.lineage = c.lineage)))
-          WHERE ((l.lineage = ANY (c.covered)) AND (NOT (made.system_identifier IS DISTINCT FROM live.system_identifier)) AND (NOT (made.timeline IS DISTINCT FROM live.timeline)) AND (NOT (made.database IS DISTINCT FROM live.database)) AND (NOT (made.installation IS DISTINCT FROM live.installation)))))));
+          WHERE ((l.lineage = ANY (c.covered)) AND (NOT (made.system_identifier IS DISTINCT FROM live.system_identifier)) AND (NOT (made.timeline IS DISTINCT FROM live.timeline)) AND (NOT (made.database IS DISTINCT FROM live.database)) AND (NOT (made.installation IS DISTINCT FROM live.installation)))))))
+  GROUP BY restored.backup,
+        CASE
+            WHEN (restored.backup IS NULL) THEN l.lineage
+            ELSE NULL::uuid
+        END;
 
 COMMENT ON VIEW ql3.dispatch_halted IS 'Reasons why dispatch is halted: manual halts, and unconfirmed promotions or restores. A standby shows only manual halts.';
 

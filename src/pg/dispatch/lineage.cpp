@@ -11,6 +11,7 @@
 #include "pg/session/audit.hpp"
 #include "pg/session/installation.hpp"
 #include "pg/session/session.hpp"
+#include "pg/session/test_database.hpp"
 
 extern "C" {
 #include "utils/fmgrprotos.h"
@@ -312,6 +313,7 @@ std::string_view how_to_confirm(const live_lineage& live) {
   hint << "Earlier commits may be missing. After ruling that out, run SELECT ql3.ql3_confirm_promotion('"
        << live.system_identifier << "', " << live.timeline
        << ", method, reason); see docs/4-at-most-once/failover.md for the methods.";
+  if (has_test_name()) hint << " A copy for tests needs a reset instead: see docs/5-extend/testing.md.";
   return keep_text(hint.view());
 }
 
