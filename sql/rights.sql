@@ -160,7 +160,7 @@ SELECT ql3_conclude('rights', 'b', 'A', '00000000-0000-4000-8000-00000000a003', 
 RESET ROLE;
 SELECT status FROM jobs WHERE id = 'b';
 -- Row security of the user's table holds for the source's owner; and it is said, because nobody judges what it hides.
-CREATE VIEW hidden AS SELECT needed_for, detail, remedy FROM ql3_ready() WHERE detail LIKE '%row security%';
+CREATE VIEW hidden AS SELECT needed_for, detail FROM ql3_ready() WHERE detail LIKE '%row security%';
 ALTER TABLE jobs ENABLE ROW LEVEL SECURITY;
 CREATE POLICY none_but_c ON jobs TO regress_ql3_owner USING (id = 'c');
 SELECT FROM list('c', 'd');
@@ -169,7 +169,7 @@ SELECT id FROM ql3_claim('A', 16, '5 min', '00000000-0000-4000-8000-00000000a004
 SELECT kind, state, detail FROM ql3_observe() WHERE state = 'blind';
 RESET ROLE;
 SELECT * FROM hidden;
-SELECT remedy FROM hidden \gexec
+ALTER ROLE regress_ql3_owner BYPASSRLS;
 DISCARD PLANS; -- PostgreSQL 15.18 keeps a plan when its role may see more
 SELECT * FROM hidden;
 SET ROLE regress_ql3_runtime;
@@ -184,7 +184,7 @@ CREATE INDEX ON forced (lost_at, id);
 ALTER TABLE forced ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 RESET ROLE;
 SELECT FROM ql3_attach_source('forced', 'forced');
-SELECT remedy FROM hidden \gexec
+ALTER TABLE forced NO FORCE ROW LEVEL SECURITY;
 SELECT * FROM hidden;
 SELECT FROM ql3_detach_source('forced');
 

@@ -74,7 +74,8 @@ Datum halt_dispatch(FunctionCallInfo fcinfo) {
            (message_text<160>() << left << (left == 1 ? " call" : " calls") << " may still be permitted: requested "
                                 << "before the halt, and still in progress")
                .view(),
-           "SELECT pid FROM pg_stat_activity WHERE query LIKE '%ql3_dispatch_permit%' lists the sessions. End one with "
+           "To list the sessions, run: SELECT pid FROM pg_stat_activity WHERE query LIKE '%ql3_dispatch_permit%' AND "
+           "state <> 'idle' AND datname = current_database() AND pid <> pg_backend_pid(); End one with "
            "pg_terminate_backend(pid).");
     commit_halt();
   });

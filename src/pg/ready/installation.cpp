@@ -32,7 +32,7 @@ constinit statement capabilities{
 constinit statement installations{"SELECT count(*) FROM ql3.installation"};
 
 // `rights`: privileges on objects of the schema that somebody other than the owner has without a recorded profile.
-// `read_rights`: those of them that only allow reading.
+// `read_rights`: those of them that only allow reading. Both have the statement that revokes the privilege.
 // `grants`: privileges that a recorded profile, or ownership, should give and that are missing.
 // `granted_roles`: roles with a profile that were dropped, or would lose it in a dump. Neither affects other roles.
 constinit statement rights{R"sql(
@@ -51,11 +51,11 @@ constinit statement rights{R"sql(
       FROM pg_type AS t JOIN ns ON t.typnamespace = ns.oid LEFT JOIN pg_class AS c ON c.oid = t.typrelid
      WHERE t.typelem = 0 AND coalesce(c.relkind, 'c') = 'c'),
   entry AS (
-    SELECT o.class, o.oid, o.name, o.owner, x.grantee, x.privilege_type AS privilege, x.is_grantable
+    SELECT o.class, o.oid, o.name, 'ON ' || o.name AS target, o.owner, x.grantee, x.privilege_type AS privilege, x.is_grantable
       FROM object AS o, aclexplode(coalesce(o.acl, acldefault(o.kind, o.owner))) AS x
     UNION ALL
-    SELECT 'pg_class'::regclass, c.oid, format('column ql3.%I.%I', c.relname, a.attname), c.relowner, x.grantee,
-           x.privilege_type, x.is_grantable
+    SELECT 'pg_class'::regclass, c.oid, format('column ql3.%I.%I', c.relname, a.attname),
+           format('(%I) ON ql3.%I', a.attname, c.relname), c.relowner, x.grantee, x.privilege_type, x.is_grantable
       FROM pg_class AS c JOIN ns ON c.relnamespace = ns.oid JOIN pg_attribute AS a ON a.attrelid = c.oid,
            aclexplode(a.attacl) AS x
      WHERE NOT a.attisdropped),
@@ -68,25 +68,27 @@ constinit statement rights{R"sql(
                 OR e.privilege = 'EXECUTE' AND (SELECT provolatile <> 'v' FROM pg_proc WHERE oid = e.oid)
               THEN 'read_rights' ELSE 'rights' END AS which,
          format('%s has %s on %s%s', CASE e.grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(e.grantee)::text END,
-                e.privilege, e.name, CASE WHEN e.is_grantable THEN ' and may grant it' END)
-    FROM entry AS e
-   WHERE e.grantee <> e.owner
-     AND (e.is_grantable OR e.name LIKE 'column %'
-          OR NOT EXISTS (SELECT FROM given AS g
-                          WHERE g.role = e.grantee AND g.oid = e.oid AND g.privilege = e.privilege))
+                e.privilege, e.name, CASE WHEN e.is_grantable THEN ' and may grant it' END),
+         format('REVOKE %s%s %s FROM %s%s;', CASE WHEN is_given THEN 'GRANT OPTION FOR ' END, e.privilege, e.target,
+                CASE e.grantee WHEN 0 THEN 'PUBLIC' ELSE e.grantee::regrole::text END,
+                CASE WHEN e.is_grantable THEN ' CASCADE' END)
+    FROM entry AS e,
+         LATERAL (SELECT e.name NOT LIKE 'column %' AND (e.grantee, e.oid, e.privilege)
+                                                        IN (SELECT role, oid, privilege FROM given)) AS g (is_given)
+   WHERE e.grantee <> e.owner AND (e.is_grantable OR is_given IS NOT TRUE)
   UNION
-  SELECT 'grants', format('%s (%s) lacks %s on %s', g.rolname, g.profile, g.privilege, g.object)
+  SELECT 'grants', format('%s (%s) lacks %s on %s', g.rolname, g.profile, g.privilege, g.object), ''
     FROM given AS g
    WHERE NOT EXISTS (SELECT FROM entry AS e WHERE e.grantee = g.role AND e.oid = g.oid AND e.privilege = g.privilege)
   UNION
-  SELECT 'grants', format('the owner lacks %s on %s', d.privilege_type, o.name)
+  SELECT 'grants', format('the owner lacks %s on %s', d.privilege_type, o.name), ''
     FROM object AS o, aclexplode(acldefault(o.kind, o.owner)) AS d
    WHERE d.grantee = o.owner AND o.acl IS NOT NULL
      AND NOT EXISTS (SELECT FROM aclexplode(o.acl) AS x
                       WHERE x.grantee = o.owner AND x.privilege_type = d.privilege_type)
   UNION
   SELECT 'granted_roles', CASE WHEN r.oid IS NULL THEN format('%s (%s) is not here', g.role_name, g.profile)
-              ELSE format('%s (%s) was called %s then', r.rolname, g.profile, g.role_name) END
+              ELSE format('%s (%s) was called %s then', r.rolname, g.profile, g.role_name) END, ''
     FROM ql3.granted_profiles AS g LEFT JOIN pg_roles AS r ON r.oid = g.role
    WHERE r.rolname IS DISTINCT FROM g.role_name
    ORDER BY 2
@@ -95,7 +97,8 @@ constinit statement rights{R"sql(
 // The role that makes the usual backups of a database that is the application's own.
 constinit statement owner_without_backup{R"sql(
   SELECT pg_get_userbyid(d.datdba)::text,
-         format('SELECT ql3.ql3_grant(%L, ''backup''); or pg_dump --exclude-schema=ql3', d.datdba::regrole)
+         format('If that role makes backups, and may read the jobs and dispatches of every kind and tenant, run: '
+                'SELECT ql3.ql3_grant(%L, ''backup'');', d.datdba::regrole)
     FROM pg_database AS d
    WHERE d.datname = current_database() AND NOT has_table_privilege(d.datdba, 'ql3.judgements', 'SELECT')
 )sql"};
@@ -160,7 +163,8 @@ void check_rights(readiness& to) {
   };
   constexpr question checks[] = {
       {rights_check, "no role has privileges beyond its profiles",
-       "REVOKE it, or grant a profile with ql3.ql3_grant(role, profile)."},
+       "If a role needs this access, as for pg_dump, grant it a profile with ql3.ql3_grant(role, profile), and check "
+       "again. Otherwise run:"},
       {grants_check, "every granted profile is complete",
        "SELECT ql3.ql3_grant(role, profile, kinds) FROM ql3.granted_profiles JOIN pg_roles ON oid = role gives it "
        "again."},
@@ -171,14 +175,18 @@ void check_rights(readiness& to) {
     to.run(each.which, [&] {
       differences seen;
       differences read_only;
+      long_text remedy;
+      remedy << each.remedy;
       rows const found = rights.run(params());
       for (int at = 0; at < found.size(); ++at) {
         std::string_view const which = found.text(at, 1);
-        if (which == each.which.name) seen.note(found.text(at, 2));
-        if (which == "read_rights" && each.which.name == rights_check.name) read_only.note(found.text(at, 2));
+        bool const only_reads = which == "read_rights" && each.which.name == rights_check.name;
+        if (which != each.which.name && !only_reads) continue;
+        (only_reads ? read_only : seen).note(found.text(at, 2));
+        if (!found.text(at, 3).empty()) remedy << " " << found.text(at, 3);
       }
-      if (!seen.none()) to.bad(each.which, seen.detail(), each.remedy);
-      else if (!read_only.none()) to.bad(read_rights_check, read_only.detail(), each.remedy);
+      if (!seen.none()) to.bad(each.which, seen.detail(), remedy.view());
+      else if (!read_only.none()) to.bad(read_rights_check, read_only.detail(), remedy.view());
       else to.good(each.which, each.good);
     });
   to.run(backup_check, [&] {
@@ -198,8 +206,7 @@ void check_rights(readiness& to) {
     if (seen.none()) to.good(owner_check, "only superusers can act as the owner");
     else
       to.bad(owner_check, seen.detail(),
-             "Such a role can access the tables directly. REVOKE the membership, or give the extension a dedicated "
-             "owner.");
+             "Such a role can access ql3's tables directly, whatever its profiles. Check that you trust it with them.");
   });
 }
 

@@ -6,7 +6,7 @@
 #include "pg/recovery/cursors.hpp"
 #include "pg/recovery/invalid_rows.hpp"
 #include "pg/server/compat.hpp"
-#include "pg/source/index.hpp"
+#include "pg/source/index_advice.hpp"
 #include "pg/source/legacy_transition.hpp"
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
@@ -30,15 +30,28 @@ constexpr check source_check{"source", level_warning, for_recovery};
 // How long all sources together may take; what was not reached is said.
 constexpr std::int64_t sources_time_max = 5 * one_second;
 
-constinit statement standbys{
-    "SELECT current_setting('synchronous_standby_names'), count(*) FILTER (WHERE r.state = 'streaming')"
-    "  FROM pg_stat_replication AS r"};
+// A subscriber cannot be promoted, so the statement names only physical standbys. It is null for fewer than two.
+constinit statement standbys{R"sql(
+  SELECT current_setting('synchronous_standby_names'), count(*),
+         CASE WHEN count(name) > 1 THEN format('ALTER SYSTEM SET synchronous_standby_names = %L; SELECT pg_reload_conf();',
+                                               'ANY 1 (' || string_agg(DISTINCT name, ', ') || ')') END
+    FROM (SELECT CASE WHEN pid NOT IN (SELECT coalesce(active_pid, 0) FROM pg_replication_slots WHERE slot_type = 'logical')
+                      THEN '"' || replace(nullif(application_name, ''), '"', '""') || '"' END
+            FROM pg_stat_replication WHERE state = 'streaming') AS streaming (name)
+)sql"};
 
 constinit statement event_triggers{
     "SELECT string_agg(format('%s of %s on %s', evtname, pg_get_userbyid(evtowner), evtevent), ', ' ORDER BY evtname)"
     "  FROM pg_event_trigger WHERE evtenabled <> 'D'"};
 
 constinit statement any_dispatch{"SELECT EXISTS (SELECT FROM ql3.dispatches)"};
+
+constinit statement drop_guard_remedy{R"sql(
+  SELECT 'The next dispatch creates a view that prevents this.'
+         || CASE WHEN has_database_privilege(extowner, current_database(), 'CREATE') THEN ''
+                 ELSE format(' For that, run: GRANT CREATE ON DATABASE %I TO %s;', current_database(), extowner::regrole) END
+    FROM pg_extension WHERE extname = 'ql3'
+)sql"};
 
 void check_standbys(readiness& to) {
   rows const found = standbys.run(params());
@@ -51,7 +64,15 @@ void check_standbys(readiness& to) {
   } else {
     detail << found.number(0, 2) << " standbys stream, and synchronous_standby_names is empty: a promotion can lose "
            << "acknowledged dispatches, and halts dispatch until an operator confirms it";
-    to.bad(standbys_check, detail.view(), "List the standbys that may be promoted in synchronous_standby_names.");
+    long_text remedy;
+    if (std::optional<std::string_view> const command = found.maybe_text(0, 3))
+      remedy << "Accept that, or make commits synchronous. Every commit in every database then waits for a standby, "
+             << "and hangs while none is connected. If each standby may be promoted, and no failover manager controls "
+             << "the setting, run: " << *command;
+    else
+      remedy << "Accept that, or add physical standbys until there are two, and check again. With a single synchronous "
+             << "standby, every commit in every database would hang while it is down.";
+    to.bad(standbys_check, detail.view(), remedy.view());
   }
 }
 
@@ -133,13 +154,16 @@ bool report_source(readiness& to, const source& each) {
   resolved_source now{};
   if (resolve(each, now)) return false;  // gone since it was read
   if (each.kind != dispatch_kind && !sorts_running_jobs(each.name) &&
-      (preset_of(each) || !is_named_after_kind(each.name, each.kind)) &&
-      trace_column(now.relation, "lost_at").access != column_access::indexed) {
-    to.bad(which,
-           (detail << "slow: lost_at is not the first column of any index, so every claim reads the whole relation")
-               .view(),
-           "CREATE INDEX on lost_at and id of the underlying table.");
-    return true;
+      (preset_of(each) || !is_named_after_kind(each.name, each.kind))) {
+    column_origin const lost_at = trace_column(now.relation, "lost_at");
+    if (lost_at.access != column_access::indexed) {
+      detail << "slow: lost_at is not the first column of any index, so every claim reads the whole relation";
+      to.bad(which, detail.view(),
+             lost_at.access == column_access::not_indexed
+                 ? index_advice(now.relation, lost_at)
+                 : "As lost_at, expose a column or expression that is the first key of an index.");
+      return true;
+    }
   }
   if (each.transition_name && is_transition_gone(each)) {
     to.bad(which,
@@ -179,7 +203,7 @@ void check_state(readiness& to) {
     if (!names) to.good(event_trigger_check, "none");
     else
       to.bad(event_trigger_check, *names,
-             "Review them. They run during CREATE, ALTER and DROP EXTENSION with the caller's privileges.");
+             "Review them. They run with the caller's privileges when the extension is created, updated or dropped.");
   });
   to.run(drop_check, [&] {
     if (!granted_kinds(any_profile).has(dispatch_kind) || !any_dispatch.run(params()).boolean(0, 1))
@@ -187,9 +211,8 @@ void check_state(readiness& to) {
     else if (is_guarded_against_drop())
       to.good(drop_check, "DROP EXTENSION ql3 requires CASCADE, because it would delete dispatch records");
     else
-      to.bad(
-          drop_check, "DROP EXTENSION ql3 would delete dispatch records, so an action could run again",
-          "The next dispatch creates a view that prevents this. The extension's owner needs CREATE on the database.");
+      to.bad(drop_check, "DROP EXTENSION ql3 would delete dispatch records, so an action could run again",
+             drop_guard_remedy.run(params()).text(0, 1));
   });
 }
 

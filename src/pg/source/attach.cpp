@@ -2,7 +2,7 @@
 #include "pg/server/compat.hpp"
 #include "pg/session/audit.hpp"
 #include "pg/session/session.hpp"
-#include "pg/source/index.hpp"
+#include "pg/source/index_advice.hpp"
 #include "pg/source/plans.hpp"
 #include "pg/source/legacy_transition.hpp"
 #include "pg/source/reader.hpp"
@@ -116,17 +116,15 @@ void check_order(Oid relation, const named_object& named) {
         "verdict is discarded.");
   named_object const table = name_of_relation(origin.table);
   if (table.name == nullptr) throw error(sqlstate::undefined_object, "the relation's underlying table does not exist");
-  const char* const command = call([&] {
-    char* column = get_attname(origin.table, origin.column, false);
-    return const_cast<const char*>(psprintf("CREATE INDEX ON %s (%s, ...); or attach with allow_slow => true.",
-                                            quote_qualified_identifier(table.schema, table.name),
-                                            quote_identifier(column)));
+  const char* const advice = index_advice(relation, origin);
+  // The hint of a ql3::error has no room for the statements of many partitions.
+  call([&] {
+    ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                    errmsg("lost_at of %s.%s is not the first column of any index", named.schema, named.name),
+                    errhint("%s Alternatively, attach with allow_slow => true; every claim then reads the whole "
+                            "relation.",
+                            advice)));
   });
-  throw error(sqlstate::not_in_prerequisite_state,
-              (message_text<256>() << "lost_at of " << named.schema << "." << named.name
-                                   << " is not the first column of any index")
-                  .view(),
-              command);
 }
 
 // As it is now, for a caller who may act as its owner.

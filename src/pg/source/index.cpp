@@ -1,6 +1,7 @@
 #include "pg/source/index.hpp"
 
 #include "pg/server/compat.hpp"
+#include "pg/source/index_advice.hpp"
 #include "pg/source/inlining.hpp"
 #include "pg/source/rights.hpp"
 
@@ -130,9 +131,14 @@ column_origin trace_query(Query* query, AttrNumber column, int depth) {
     if (variable->varlevelsup != 0 || variable->varattno <= 0) return not_plain;
     RangeTblEntry* entry_of = rt_fetch(variable->varno, query->rtable);
     switch (entry_of->rtekind) {
-      case RTE_RELATION:
-        return trace(entry_of->relid, variable->varattno,
-                     fixed_columns(static_cast<int>(variable->varno), query->jointree->quals), depth + 1);
+      case RTE_RELATION: {
+        int const table = static_cast<int>(variable->varno);
+        Node* const condition = query->jointree->quals;
+        column_origin found = trace(entry_of->relid, variable->varattno, fixed_columns(table, condition), depth + 1);
+        if (found.access == column_access::not_indexed && found.table == entry_of->relid)
+          found.predicate = index_predicate(found.table, table, condition);
+        return found;
+      }
       case RTE_FUNCTION: {
         Query* const body = inlined_query(entry_of);
         return body == nullptr ? not_plain : trace_query(body, variable->varattno, depth + 1);

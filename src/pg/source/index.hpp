@@ -9,8 +9,9 @@ enum class column_access { indexed, not_indexed, not_plain };
 
 struct column_origin {
   column_access access;
-  Oid table;          // the base relation, where the column is plain
-  AttrNumber column;  // its column there; 0 for an expression
+  Oid table;                        // the base relation, where the column is plain
+  AttrNumber column;                // its column there; 0 for an expression
+  const char* predicate = nullptr;  // for the index that it lacks, from the view on that table
 };
 
 // REQUIRES: the relation exists. A column is plain when every view on the way hands it through unchanged (joins, plain

@@ -207,13 +207,9 @@ source_reader::advice source_reader::on_row_security() const {
     const char* const schema = get_namespace_name(get_rel_namespace(policy_of_));
     const char* const name = get_rel_name(policy_of_);
     const char* const table = name == nullptr ? "a dropped table" : quote_qualified_identifier(schema, name);
-    const char* const owner = quote_identifier(from_.owner.data());
-    bool const is_own = compat::owns_relation(policy_of_, get_role_oid(from_.owner.data(), true));
-    const char* const what =
-        psprintf("row security of %s hides rows from role %s, so those jobs are never checked", table, owner);
-    const char* const remedy = is_own ? psprintf("ALTER TABLE %s NO FORCE ROW LEVEL SECURITY;", table)
-                                      : psprintf("ALTER ROLE %s BYPASSRLS; -- use the view to exclude jobs", owner);
-    return advice{what, remedy};
+    const char* const what = psprintf("row security of %s hides rows from role %s, so those jobs are never checked",
+                                      table, quote_identifier(from_.owner.data()));
+    return advice{what, name == nullptr ? "" : row_security_advice(from_, schema, table)};
   });
 }
 
