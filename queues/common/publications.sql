@@ -14,7 +14,8 @@ BEGIN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('publication %I would include ql3''s tables', publication),
       DETAIL = 'A subscriber that lacks these tables stops replicating.',
-      HINT = 'Limit the publication to the application''s tables. Or run the same command on each '
-             'subscriber first, and then repeat it here with --allow-published.';
+      HINT = 'Run the same command on each subscriber first (ql3 attach with --install-only). '
+             'Then repeat it here with --allow-published, and run on each subscriber: '
+             'ALTER SUBSCRIPTION name REFRESH PUBLICATION;';
   END IF;
 END $$;

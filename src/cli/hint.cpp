@@ -68,15 +68,16 @@ std::string hint_for_missing_extension() {
   const std::string restore_warning =
       " If this database was restored from a dump that contained ql3, repeat the restore instead: "
       "a new extension has no record of earlier dispatches, so they could run again.";
+  const std::string creation =
+      "As a superuser, run: CREATE EXTENSION ql3; If the database has a publication FOR ALL "
+      "TABLES, run that on each subscriber first, or its replication stops.";
   if (invoked.is_dispatch) {
-    return "Dispatch needs the extension: CREATE EXTENSION ql3 there, or name another database "
-           "with --dsn." +
-           restore_warning;
+    return "Dispatch needs the extension, here or in another database that --dsn names. " +
+           creation + restore_warning;
   }
   if (invocation_needs_extension()) {
-    return "Run \"ql3 setup\" to recover jobs without the extension. This command needs it: CREATE "
-           "EXTENSION ql3 there." +
-           (invoked.command == "attach" ? "" : restore_warning);
+    return "Run \"ql3 setup\" to recover jobs without the extension. This command needs it. " +
+           creation + (invoked.command == "attach" ? "" : restore_warning);
   }
   return fmt::format(
       "Run \"ql3 setup\" first, with the same URL. If you have done that, check that {} names the "

@@ -14,6 +14,7 @@
 #include "cli/presets/placement.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/statements.hpp"
+#include "cli/presets/table/sql_text.hpp"
 #include "cli/remedy.hpp"
 
 namespace ql3::cli::findings {
@@ -50,7 +51,10 @@ SELECT count(*) AS jobs, min(@home@.@prefix@_id_of(j.*)::text) AS id FROM @table
    AND NOT EXISTS (SELECT FROM @home@.@records@ AS a WHERE a.id = @home@.@prefix@_id_of(j.*)))";
 
 constexpr const char* schema_names_query =
-    "SELECT name, quote_ident(name), quote_ident({1}), quote_ident(('ql3_watch_' || name)::name)"
+    "SELECT name, quote_ident(name), quote_ident({1}), quote_ident(('ql3_watch_' || name)::name),"
+    " (SELECT string_agg(DISTINCT coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), ', ')"
+    "    FROM pg_namespace, aclexplode(nspacl) WHERE nspname = name AND privilege_type = 'CREATE'"
+    "     AND grantee <> nspowner AND pg_get_userbyid(grantee) <> {1})"
     " FROM (SELECT ({0})[1]) AS given (name)";
 
 // Those in which only their owner can create objects.
@@ -79,17 +83,19 @@ void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& qu
             inspect::text_of(row, "schema"),
             is_shared ? "ql3 does not search because another role can create objects there"
                       : "is not on the search path of the table's owner"),
-        fmt::format("qualify that name, or give the trigger's function a SET search_path clause{}",
-                    is_shared ? ", or revoke the other roles' CREATE on the schema" : "")));
+        "qualify that name with its schema in the trigger's function"));
   }
 }
 
 void add_missing_index(inspect::QueueReader& reader, const presets::Queue& queue,
                        const std::string& running, std::vector<Finding>& found) {
   std::string statements;
+  // A comment in the option would hide the statements after it.
+  const std::string predicate = presets::join_sql(presets::split_sql("--running", running));
   for (const nlohmann::json& row : reader.rows(queue, unindexed_tables_query)) {
-    statements += fmt::format(" CREATE INDEX CONCURRENTLY ON {} ({}) WHERE {};",
-                              inspect::text_of(row, "name"), inspect::text_of(row, "key"), running);
+    statements +=
+        fmt::format(" CREATE INDEX CONCURRENTLY ON {} ({}) WHERE {};",
+                    inspect::text_of(row, "name"), inspect::text_of(row, "key"), predicate);
   }
   if (statements.empty()) return;
   found.push_back(warning("table_scanned",
@@ -144,7 +150,11 @@ class OpenSchemas {
                         R"(and could make ql3 run them as role "{}")",
                         login, name, owner);
     if (name == own_schema || name.starts_with("ql3_watch_")) {
-      granted_.emplace(names.text(0, 1));
+      revocations_.insert(
+          names.is_null(0, 4)
+              ? fmt::format("ALTER SCHEMA {} OWNER TO {};", names.text(0, 1), names.text(0, 2))
+              : fmt::format("REVOKE CREATE ON SCHEMA {} FROM {} CASCADE;", names.text(0, 1),
+                            names.text(0, 4)));
     } else {
       creations_.insert(fmt::format(
           "CREATE SCHEMA IF NOT EXISTS {} AUTHORIZATION {};",
@@ -155,13 +165,15 @@ class OpenSchemas {
   std::vector<Finding> findings() const {
     if (text_.empty()) return {};
     std::string fix;
-    if (!granted_.empty()) {
-      fix = fmt::format("revoke the other roles' CREATE on {}, and drop their objects there",
-                        fmt::join(granted_, ", "));
+    if (!revocations_.empty()) {
+      fix = fmt::format(
+          "move any object of another role out of ql3's schemas, and run as their owner or a "
+          "superuser: {}",
+          fmt::join(revocations_, " "));
     }
     if (!creations_.empty()) {
       fix += fmt::format("{}have the database's owner run: {} then run {}, and restart any watcher",
-                         fix.empty() ? "" : "; ", fmt::join(creations_, " "),
+                         fix.empty() ? "" : " also ", fmt::join(creations_, " "),
                          printed_command("setup", "--objects own-schema"));
     }
     return {advisory(failure("shared_schema", text_, fix))};
@@ -172,7 +184,7 @@ class OpenSchemas {
   std::set<std::pair<std::string, std::string>> closed_;  // quoted schemas, with their owners
   std::string text_;
   std::set<std::string> creations_;
-  std::set<std::string> granted_;  // ql3's own schemas
+  std::set<std::string> revocations_;  // for ql3's own schemas
 };
 
 }  // namespace

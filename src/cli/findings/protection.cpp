@@ -67,6 +67,10 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
   if (!wrapper.presume_after) return std::nullopt;
   const std::string harm = fmt::format("its jobs start twice after {} without a statement",
                                        oncall::duration_text(*wrapper.presume_after));
+  // libpq ignores the file while it has a password.
+  const std::string rotation_fix =
+      "if passwords rotate, put passfile=FILE in QL3_DSN instead of the password, and unset "
+      "PGPASSWORD";
   if (wrapper.is_outlived && wrapper.has_lost_jobs) {
     return failure("runs_twice", "was presumed dead and its jobs were requeued, but it still runs",
                    "restart it, because its wrapper cannot connect to learn of that");
@@ -75,13 +79,14 @@ std::optional<Finding> lockout_of(const Wrapper& wrapper) {
     return warning("wrapper_locked_out",
                    "its wrapper cannot connect while the worker can, so " + harm,
                    "see the cause in its log; after a switchover, end its session on the old "
-                   "server; if passwords rotate, add passfile=FILE to QL3_DSN");
+                   "server; " +
+                       rotation_fix);
   }
   if (!wrapper.is_live) return std::nullopt;
   if (wrapper.refusal == "login") {
     return warning("wrapper_locked_out",
                    "its wrapper can no longer log in; once that loses its session, " + harm,
-                   "restart it; if passwords rotate, add passfile=FILE to QL3_DSN");
+                   "restart it; " + rotation_fix);
   }
   if (!wrapper.refusal.empty()) {
     return warning("wrapper_locked_out",

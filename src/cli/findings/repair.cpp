@@ -142,8 +142,9 @@ std::optional<Finding> find_forced_policy(Connection& connection, const presets:
     return std::nullopt;
   return damage_finding(
       queue.settings.kind, {"row-level security applies to the table's owner, and could hide jobs"},
-      fmt::format(R"(if no application relies on those policies as role "{}", run: )"
-                  "ALTER TABLE {} NO FORCE ROW LEVEL SECURITY;",
+      fmt::format(R"(if no application relies on those policies as role "{}", and the table )"
+                  "may be locked until its open transactions have ended, run: ALTER TABLE {} NO "
+                  "FORCE ROW LEVEL SECURITY;",
                   queue.owner, table.text(0, 0)));
 }
 

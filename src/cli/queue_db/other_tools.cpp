@@ -64,6 +64,16 @@ void advise_on_schema_option(Connection& connection, const std::vector<presets::
 
 }  // namespace
 
+std::string LostDump::text() const {
+  return fmt::format(R"(pg_dump fails for role "{}", which cannot read ql3's tables)", role);
+}
+
+std::string LostDump::fix() const {
+  return fmt::format("if it makes backups, and may read the {} of every kind and tenant, run{}: {}",
+                     needs_superuser ? "jobs and dispatches" : "jobs",
+                     needs_superuser ? " as a superuser" : "", grants);
+}
+
 std::vector<LostDump> find_lost_dumps(Connection& queue) {
   const Result rows = query_pinned(queue, lost_dumps_query);
   std::vector<LostDump> found;
@@ -77,9 +87,7 @@ std::vector<LostDump> find_lost_dumps(Connection& queue) {
 
 void warn_of_lost_dumps(Connection& queue) {
   for (const LostDump& lost : find_lost_dumps(queue)) {
-    log::warn(
-        R"(pg_dump fails for role "{}", which cannot read ql3's tables; to allow that, run: {})",
-        lost.role, lost.grants);
+    log::warn("{}; {}", lost.text(), lost.fix());
   }
 }
 

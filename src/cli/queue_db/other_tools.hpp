@@ -9,11 +9,14 @@
 
 namespace ql3::cli::watch {
 
-// A login that can read all of the application's tables, but not all of ql3's.
+// A login that can read every row of the application's tables, but not all of ql3's tables.
 struct LostDump {
   std::string role;
   std::string grants;            // the SQL that lets it run pg_dump again
   bool needs_superuser = false;  // some of the tables belong to the extension
+
+  std::string text() const;
+  std::string fix() const;
 };
 
 // Reads only the system catalogs.

@@ -1,6 +1,6 @@
 -- The logins that could run pg_dump but for ql3's tables, each with the statements that fix that.
 WITH relations AS MATERIALIZED (
-  SELECT c.oid, c.relnamespace, e.extname,
+  SELECT c.oid, c.relnamespace, c.relowner, c.relrowsecurity, c.relforcerowsecurity, e.extname,
          e.extname IS NOT NULL OR starts_with(c.relname, 'ql3_') AND c.relnamespace = ANY (ARRAY(
            -- Just after the setup of many queues, the statistics could make a correlated search look cheap.
            SELECT DISTINCT pronamespace FROM pg_proc WHERE starts_with(proname, 'ql3_')
@@ -19,6 +19,16 @@ WITH relations AS MATERIALIZED (
      AND NOT EXISTS (SELECT FROM relations AS theirs
                       WHERE NOT is_ours AND NOT (has_table_privilege(r.oid, theirs.oid, 'SELECT')
                                                  AND has_schema_privilege(r.oid, relnamespace, 'USAGE')))
+     -- ql3's tables have the keys and arguments of all tenants, so a login that sees only some rows gets no grant.
+     AND (r.rolbypassrls OR NOT EXISTS (
+           SELECT FROM relations AS theirs
+            WHERE relrowsecurity AND (relforcerowsecurity OR NOT pg_has_role(r.oid, relowner, 'USAGE'))
+              AND NOT is_ours
+              AND (SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') AND bool_and(polpermissive)
+                     FROM pg_policy
+                    WHERE polrelid = theirs.oid AND polcmd IN ('r', '*')
+                      AND EXISTS (SELECT FROM unnest(polroles) AS named
+                                   WHERE named = 0 OR pg_has_role(r.oid, nullif(named, 0), 'USAGE'))) IS NOT TRUE))
 ), remedies (role, is_of_extension, statement) AS (
   SELECT l.rolname, ours.extname IS NOT NULL,
          CASE WHEN ours.extname = 'ql3' THEN format('SELECT ql3.ql3_grant(%L, ''backup'');', l.oid::regrole)
