@@ -9,7 +9,7 @@ const orm = await MikroORM.init({
   host, port: Number(port), user, dbName,
   entities: [new EntitySchema({ name: "Job", tableName: "jobs", properties })],
   extensions: [Migrator],
-  migrations: { emit: "js", silent: true, path: "./migrations" },
+  migrations: { emit: "js", silent: true, path: "./migrations", snapshot: !process.env.NO_SNAPSHOT },
   // SETTING
 });
 try {
@@ -19,7 +19,7 @@ try {
   } else if (process.argv[2] === "rollback") {
     await orm.migrator.down();
   } else {
-    // The first compares with the latest snapshot, and the second with the database.
+    // The first compares with the latest snapshot, if there is one, and the second with the database.
     const { diff } = await (orm.migrator.create ?? orm.migrator.createMigration).call(orm.migrator);
     process.stdout.write([...diff.up, await orm.schema.getUpdateSchemaSQL({ wrap: false })].join(""));
   }

@@ -85,7 +85,8 @@ constexpr SchemaTool schema_tools[] = {
                             "skipTables: [/^ql3_/], skipViews: [/^ql3_/], ignoreTriggers: true, "
                             "ignoreRoutines: true }"},
                    {.purpose = "to keep MikroORM 6 from dropping ql3's tables",
-                    .place = "mikro-orm.config.ts",
+                    // Its snapshots ignore skipTables.
+                    .place = "mikro-orm.config.ts, and set migrations.snapshot to false there",
                     .line = "schemaGenerator: { ignoreSchema: ['ql3', 'ql3_keeps', 'ql3_ledger'], "
                             "skipTables: [/^ql3_/] }"}}}},
     {.name = "Prisma", .table = "_prisma_migrations", .needs_own_schema = true},
