@@ -65,8 +65,8 @@ constexpr SchemaTool schema_tools[] = {
      .settings = {{{.purpose = "to keep Doctrine's schema commands from failing on ql3's tables",
                     .place = "config/packages/doctrine.yaml, under dbal",
                     .line = R"(schema_filter: '~^(?!(.*\.)?ql3[_.])~')"},
-                   {.purpose = "to keep Doctrine's migrations from failing on ql3's schemas when "
-                               "they are rolled back",
+                   {.purpose = "to keep Doctrine's migrations from failing on a CREATE SCHEMA for "
+                               "ql3 when they are rolled back",
                     .place = "src/EventListener/Ql3Schemas.php",
                     .line = doctrine_listener}}}},
     {.name = "Drizzle",
