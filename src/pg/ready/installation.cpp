@@ -51,7 +51,8 @@ constinit statement rights{R"sql(
       FROM pg_type AS t JOIN ns ON t.typnamespace = ns.oid LEFT JOIN pg_class AS c ON c.oid = t.typrelid
      WHERE t.typelem = 0 AND coalesce(c.relkind, 'c') = 'c'),
   entry AS (
-    SELECT o.class, o.oid, o.name, 'ON ' || o.name AS target, o.owner, x.grantee, x.privilege_type AS privilege, x.is_grantable
+    SELECT o.class, o.oid, o.name, 'ON ' || o.name AS target, o.owner, x.grantee,
+           x.privilege_type AS privilege, x.is_grantable
       FROM object AS o, aclexplode(coalesce(o.acl, acldefault(o.kind, o.owner))) AS x
     UNION ALL
     SELECT 'pg_class'::regclass, c.oid, format('column ql3.%I.%I', c.relname, a.attname),

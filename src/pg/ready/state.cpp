@@ -33,9 +33,11 @@ constexpr std::int64_t sources_time_max = 5 * one_second;
 // A subscriber cannot be promoted, so the statement names only physical standbys. It is null for fewer than two.
 constinit statement standbys{R"sql(
   SELECT current_setting('synchronous_standby_names'), count(*),
-         CASE WHEN count(name) > 1 THEN format('ALTER SYSTEM SET synchronous_standby_names = %L; SELECT pg_reload_conf();',
-                                               'ANY 1 (' || string_agg(DISTINCT name, ', ') || ')') END
-    FROM (SELECT CASE WHEN pid NOT IN (SELECT coalesce(active_pid, 0) FROM pg_replication_slots WHERE slot_type = 'logical')
+         CASE WHEN count(name) > 1
+              THEN format('ALTER SYSTEM SET synchronous_standby_names = %L; SELECT pg_reload_conf();',
+                          'ANY 1 (' || string_agg(DISTINCT name, ', ') || ')') END
+    FROM (SELECT CASE WHEN pid NOT IN (SELECT coalesce(active_pid, 0) FROM pg_replication_slots
+                                        WHERE slot_type = 'logical')
                       THEN '"' || replace(nullif(application_name, ''), '"', '""') || '"' END
             FROM pg_stat_replication WHERE state = 'streaming') AS streaming (name)
 )sql"};
@@ -49,7 +51,8 @@ constinit statement any_dispatch{"SELECT EXISTS (SELECT FROM ql3.dispatches)"};
 constinit statement drop_guard_remedy{R"sql(
   SELECT 'The next dispatch creates a view that prevents this.'
          || CASE WHEN has_database_privilege(extowner, current_database(), 'CREATE') THEN ''
-                 ELSE format(' For that, run: GRANT CREATE ON DATABASE %I TO %s;', current_database(), extowner::regrole) END
+                 ELSE format(' For that, run: GRANT CREATE ON DATABASE %I TO %s;',
+                             current_database(), extowner::regrole) END
     FROM pg_extension WHERE extname = 'ql3'
 )sql"};
 

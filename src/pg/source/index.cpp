@@ -1,7 +1,7 @@
 #include "pg/source/index.hpp"
 
 #include "pg/server/compat.hpp"
-#include "pg/source/index_advice.hpp"
+#include "pg/source/index_predicate.hpp"
 #include "pg/source/inlining.hpp"
 #include "pg/source/rights.hpp"
 
