@@ -29,6 +29,8 @@ class QL3_API Result {
   explicit Result(std::shared_ptr<void> rows) : rows_(std::move(rows)) {}
 
   int rows() const noexcept;
+  // The position of the column with this lower-case name. StoreError malformed when there is none.
+  int column(const char* name) const;
   bool is_null(int row, int column) const noexcept;
   // Bytes of the field, valid as long as a copy of this result lives; empty for NULL.
   std::string_view text(int row, int column) const noexcept;

@@ -15,14 +15,15 @@ constexpr std::size_t dispatch_groups_max = 100;
 
 // A provider's messages often contain a request ID, so they do not divide a group.
 constexpr const char* dispatch_groups_query = R"sql(
-SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
-       (pg_catalog.array_agg(request_uid || ' / ' || item ORDER BY attempt::text))[1],
-       coalesce(action, '(pruned)'), cause, pg_catalog.max(standing),
-       pg_catalog.mode() WITHIN GROUP (ORDER BY pg_catalog.left(detail, 100)),
-       pg_catalog.count(DISTINCT detail),
-       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', '{utc_format}'),
-       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', '{utc_format}'),
-       pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', '{utc_format}'), {awaited}
+SELECT pg_catalog.min(attempt::text) AS first_attempt, pg_catalog.count(*) AS attempts,
+       (pg_catalog.array_agg(request_uid || ' / ' || item ORDER BY attempt::text))[1] AS key,
+       coalesce(action, '(pruned)') AS action, cause, pg_catalog.max(standing) AS standing,
+       pg_catalog.mode() WITHIN GROUP (ORDER BY pg_catalog.left(detail, 100)) AS commonest_detail,
+       pg_catalog.count(DISTINCT detail) AS details,
+       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', '{utc_format}') AS first_claim,
+       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', '{utc_format}') AS last_claim,
+       pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', '{utc_format}') AS due_by,
+       {awaited} AS awaited_check
   FROM (SELECT o.attempt, o.request_uid, o.item, o.action, o.standing, o.detail, o.claimed_at,
                CASE WHEN o.conflict THEN 'conflict'
                     WHEN o.detail LIKE '{interrupted}%{left_running}%' THEN 'left_running'
@@ -34,7 +35,8 @@ SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
           FROM ql3.dispatches_open AS o
          WHERE o.standing NOT IN ('claimed', 'in flight') OR o.writer_outcome = 'unknown'
          {unsent}) AS undecided
- GROUP BY 4, 5, check_at > pg_catalog.statement_timestamp() ORDER BY 6, 9 LIMIT {limit})sql";
+ GROUP BY 4, 5, check_at > pg_catalog.statement_timestamp()
+ ORDER BY standing, first_claim LIMIT {limit})sql";
 
 constexpr const char* check_time_of_open =
     "(SELECT a.check_at FROM ql3.dispatch_attempts AS a WHERE a.attempt = o.attempt)";
@@ -65,12 +67,12 @@ constexpr const char* never_permitted_condition =
     "(SELECT a.never_permitted FROM ql3.dispatch_attempts AS a WHERE a.attempt = o.attempt)";
 
 constexpr const char* unpermitted_successes_query = R"sql(
-SELECT pg_catalog.min(attempt::text), pg_catalog.count(*),
-       pg_catalog.min(request_uid || ' / ' || item), action
+SELECT pg_catalog.min(attempt::text) AS first_attempt, pg_catalog.count(*) AS attempts,
+       pg_catalog.min(request_uid || ' / ' || item) AS key, action
   FROM ql3.dispatch_attempts WHERE attempt = ANY ($1::uuid[]) GROUP BY action ORDER BY action)sql";
 
 DispatchGroup dispatch_group_in(const oncall::Row& row) {
-  return {row[0], row.number(1), row[2], row[3]};
+  return {row.text("first_attempt"), row.number("attempts"), row.text("key"), row.text("action")};
 }
 
 // The query grows with an outage. Local settings also work behind a pooler, where the CLI can
@@ -133,15 +135,15 @@ DispatchFacts read_dispatch_facts(Connection& control) {
                has_times ? std::string(unsent_attempts_branch) + oncall::release_candidates : ""));
   for (const oncall::Row& row : fetch_dispatch_groups(control, groups)) {
     facts.undecided.push_back({.group = dispatch_group_in(row),
-                               .cause = row[4],
-                               .standing = row[5],
-                               .commonest_detail = row[6],
-                               .has_other_details = row.number(7) > 1,
-                               .first_claim = row[8],
-                               .last_claim = row[9],
+                               .cause = row.text("cause"),
+                               .standing = row.text("standing"),
+                               .commonest_detail = row.text("commonest_detail"),
+                               .has_other_details = row.number("details") > 1,
+                               .first_claim = row.text("first_claim"),
+                               .last_claim = row.text("last_claim"),
                                .lacks_times = !has_times,
-                               .due_by = row.has(11) ? "" : row[10],
-                               .awaited_check = row[11]});
+                               .due_by = row.has("awaited_check") ? "" : row.text("due_by"),
+                               .awaited_check = row.text("awaited_check")});
   }
   facts.has_more_undecided = facts.undecided.size() > dispatch_groups_max;
   if (facts.has_more_undecided) facts.undecided.pop_back();

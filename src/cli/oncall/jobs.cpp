@@ -81,24 +81,35 @@ std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
   }
   const std::vector<Row> rows = fetch(
       connection,
-      fmt::format("SELECT id, state, worker, reason, {}, {}, run_id, attempt, version, needs_force,"
-                  " pg_catalog.to_jsonb(lost_at) #>> '{{}}'::text[]"
-                  " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
-                  " $6::integer)",
-                  age_of("checked_at"), age_of("lost_at")),
+      fmt::format(
+          "SELECT id, state, worker, reason, {} AS check_age, {} AS age, run_id, attempt,"
+          " version, needs_force, pg_catalog.to_jsonb(lost_at) #>> '{{}}'::text[] AS lost_at"
+          " FROM ql3.ql3_jobs($1::text, $2::text, $3::text, $4::text, $5::integer,"
+          " $6::integer)",
+          age_of("checked_at"), age_of("lost_at")),
       {kind, filter.id, filter.state, search, max_rows, std::to_string(filter.offset - to_skip)});
   std::map<std::string, WorkerLabel> workers;
   std::vector<Job> jobs;
   for (const Row& row : rows) {
-    const auto [worker, is_new] = workers.try_emplace(row[2]);
-    if (is_new) worker->second = label_worker(row[2]);
+    const auto [worker, is_new] = workers.try_emplace(row.text("worker"));
+    if (is_new) worker->second = label_worker(worker->first);
     if (filter.host && !is_on_host(worker->second, *filter.host)) continue;
     if (to_skip > 0) {
       --to_skip;
       continue;
     }
-    jobs.push_back({kind, row[0], row[1], worker->second, row[3], row.age(4), row.age(5), row[6],
-                    row[7], row.number(8), row.flag(9), row[10]});
+    jobs.push_back({.kind = kind,
+                    .id = row.text("id"),
+                    .state = row.text("state"),
+                    .worker = worker->second,
+                    .reason = row.text("reason"),
+                    .check_age = row.age("check_age"),
+                    .age = row.age("age"),
+                    .run_id = row.text("run_id"),
+                    .attempt = row.text("attempt"),
+                    .version = row.number("version"),
+                    .needs_force = row.flag("needs_force"),
+                    .lost_at = row.text("lost_at")});
     guard_missing_child(jobs.back());
     if (jobs.size() == filter.limit) break;
   }

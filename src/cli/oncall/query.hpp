@@ -11,7 +11,7 @@ namespace ql3::cli::oncall {
 inline constexpr Clock::Length statement_limit = std::chrono::seconds(10);
 inline constexpr Clock::Length change_limit = std::chrono::seconds(30);
 
-// One row of a result, by column number. NULL reads as empty text.
+// One row of a result, by column number or name. NULL reads as empty text.
 class Row {
  public:
   Row(Result result, int row) : result_(std::move(result)), row_(row) {}
@@ -21,6 +21,12 @@ class Row {
   bool flag(int column) const { return result_.boolean(row_, column); }
   std::int64_t number(int column) const { return result_.integer(row_, column); }
   Seconds age(int column) const { return has(column) ? Seconds(number(column)) : std::nullopt; }
+
+  std::string text(const char* name) const { return (*this)[result_.column(name)]; }
+  bool has(const char* name) const { return has(result_.column(name)); }
+  bool flag(const char* name) const { return flag(result_.column(name)); }
+  std::int64_t number(const char* name) const { return number(result_.column(name)); }
+  Seconds age(const char* name) const { return age(result_.column(name)); }
 
  private:
   Result result_;

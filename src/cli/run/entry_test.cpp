@@ -15,7 +15,7 @@ namespace ql3::cli::wrapper {
 namespace {
 
 bool takes_entry_tests(const Registration& registration) {
-  return registration.table.has_revision_5;
+  return registration.table.notes_shutdowns;
 }
 
 // A password in the connection string or the environment can expire while the session lasts. That

@@ -42,7 +42,7 @@ ExitProgress record_exit_in(const IncarnationTable& listed, const Incarnation& e
   try {
     // The worker may have claimed jobs before the wrapper could register.
     registry.enroll(table, ended);
-    if (shutdown_until && listed.has_revision_5)
+    if (shutdown_until && listed.notes_shutdowns)
       registry.report_shutdown({&listed, 1}, *shutdown_until);
     registry.record_exit(table, ended, wait_status);
     progress = ExitProgress::unreleased;
@@ -69,7 +69,7 @@ bool share_fence(Registry& registry, TableGroup tables, bool is_fenced) {
     }
   };
   ask_each([&](const IncarnationTable& table) {
-    is_fenced = is_fenced || (table.has_revision_6 && registry.is_fenced(table.name));
+    is_fenced = is_fenced || (table.stops_fenced_workers && registry.is_fenced(table.name));
   });
   if (!is_fenced) return false;
   StopRequests unused;

@@ -39,7 +39,7 @@ constexpr std::chrono::seconds locked_out_run_max{10};
 std::vector<std::string> tables_with_recovery(Registry& registry) {
   std::vector<std::string> names;
   for (const IncarnationTable& table : registry.tables()) {
-    if (table.trusted && table.has_revision_7) names.push_back(table.name);
+    if (table.trusted && table.wrappers_can_recover) names.push_back(table.name);
   }
   return names;
 }

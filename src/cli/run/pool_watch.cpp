@@ -103,7 +103,7 @@ ChildReport PoolWatch::current_report() const {
 void PoolWatch::send_candidates() {
   bool is_delivered = true;
   in_groups(
-      tables_, [](const Registration& each) { return each.table.has_revision_7; },
+      tables_, [](const Registration& each) { return each.table.wrappers_can_recover; },
       [this](TableGroup group) { registry_.report_candidates(group, candidates_.lost()); },
       [&](const std::string& table, const StoreError& error) {
         is_delivered = false;

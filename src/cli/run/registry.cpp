@@ -129,14 +129,26 @@ std::vector<IncarnationTable> Registry::tables() {
   std::vector<IncarnationTable> found;
   found.reserve(static_cast<std::size_t>(result.rows()));
   for (int row = 0; row < result.rows(); ++row) {
-    const std::int64_t oid = result.integer(row, 2);
-    if (result.boolean(row, 1)) trusted_.insert(oid);
-    found.push_back({std::string(result.text(row, 0)), trusted_.contains(oid),
-                     result.boolean(row, 3), result.boolean(row, 4), result.boolean(row, 5),
-                     result.boolean(row, 7), result.boolean(row, 8), result.boolean(row, 9),
-                     result.boolean(row, 10), result.boolean(row, 11), result.boolean(row, 12),
-                     result.boolean(row, 13), std::string(result.text(row, 14))});
-    seen_catalog_ = listed_catalog_ = result.text(row, 6);
+    const auto flag = [&](const char* name) { return result.boolean(row, result.column(name)); };
+    const auto text = [&](const char* name) {
+      return std::string(result.text(row, result.column(name)));
+    };
+    const std::int64_t oid = result.integer(row, result.column("oid"));
+    if (flag("is_trusted")) trusted_.insert(oid);
+    found.push_back({.name = text("name"),
+                     .trusted = trusted_.contains(oid),
+                     .has_stops = flag("has_stops"),
+                     .can_presume = flag("can_presume"),
+                     .is_crowded = flag("is_crowded"),
+                     .reads_names = flag("reads_names"),
+                     .notes_shutdowns = flag("notes_shutdowns"),
+                     .stops_fenced_workers = flag("stops_fenced_workers"),
+                     .wrappers_can_recover = flag("wrappers_can_recover"),
+                     .has_quiet_renewal = flag("has_quiet_renewal"),
+                     .reports_obstacles = flag("reports_obstacles"),
+                     .notes_takers = flag("notes_takers"),
+                     .queue_schema = text("queue_schema")});
+    seen_catalog_ = listed_catalog_ = text("catalog_mark");
   }
   std::stable_partition(found.begin(), found.end(),
                         [this](const IncarnationTable& each) { return used_.contains(each.name); });
@@ -173,9 +185,10 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
     if (!table.can_presume) {
       return fmt::format("{}_renew($1::text, {}), 'false', NULL", prefix, terms.will_freeze);
     }
-    const std::string is_due = table.has_revision_7 ? fmt::format("{}_due($1::text, {})::text",
-                                                                  prefix, launch_.has_worker())
-                                                    : "NULL";
+    const std::string is_due =
+        table.wrappers_can_recover
+            ? fmt::format("{}_due($1::text, {})::text", prefix, launch_.has_worker())
+            : "NULL";
     return fmt::format(
         "result, is_witness::text, {} FROM {}_attend($1::text, {}, {}::interval, {}, {}, {})",
         is_due, prefix, terms.will_freeze, patience, terms.end_is_sign, terms.tag_seen,
@@ -219,7 +232,7 @@ void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_fo
         "* FROM (SELECT job, grace_ms::text, overran::text FROM {}_stop($1::text, {}{}) AS s"
         " ORDER BY s.grace_ms LIMIT 1) AS soonest",
         prefix, stopping,
-        table.has_revision_5 ? fmt::format(", interval '{} ms'", idle_for.count()) : "");
+        table.notes_shutdowns ? fmt::format(", interval '{} ms'", idle_for.count()) : "");
   };
   const Result result = call_each(tables, branch, false);
   for (int row = 0; row < result.rows(); ++row) {
@@ -261,7 +274,7 @@ void Registry::report_candidates(TableGroup tables, std::span<const LostCandidat
 
 Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {
   const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
-    if (table.has_revision_5) return fmt::format("{}_idle($1::text)::text, NULL, NULL", prefix);
+    if (table.notes_shutdowns) return fmt::format("{}_idle($1::text)::text, NULL, NULL", prefix);
     return fmt::format("CASE WHEN {}_has_job($1::text) THEN '0' END, NULL, NULL", prefix);
   };
   const Result result = call_each(tables, branch, false);
@@ -273,7 +286,8 @@ Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {
 
 Turn Registry::witness(TableGroup tables) {
   const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
-    if (!table.has_revision_5) return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
+    if (!table.notes_shutdowns)
+      return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
     return fmt::format(
         "wait_ms::text, needs_entry::text, session FROM {}_turn($1::text, true)"
         " LEFT JOIN pg_catalog.unnest(terminated) AS session ON true",

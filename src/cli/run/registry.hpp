@@ -25,12 +25,12 @@ struct IncarnationTable {
   bool can_presume = false;      // false for one of 1.2.0 too, and for a custom source
   bool is_crowded = false;       // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;      // its source finds QL3_WORKER in the job's row, and needs no tag
-  bool has_revision_5 = false;   // it takes test connections and shutdowns, and times stalls
-  bool has_revision_6 = false;   // it stops fenced workers
-  bool has_revision_7 = false;   // wrappers can recover its jobs, and report lost candidates
-  bool has_revision_8 = false;   // it has the quiet renewal
-  bool has_revision_10 = false;  // it reports whether anything recovers its jobs
-  bool notes_takers = false;     // it tells cheaply whether a worker has taken a job
+  bool notes_shutdowns = false;  // it also takes test connections, and times stalls
+  bool stops_fenced_workers = false;
+  bool wrappers_can_recover = false;  // they can also report lost candidates
+  bool has_quiet_renewal = false;
+  bool reports_obstacles = false;  // it reports whether anything recovers its jobs
+  bool notes_takers = false;       // it tells cheaply whether a worker has taken a job
   std::string queue_schema = {};
 };
 

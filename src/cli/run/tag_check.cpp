@@ -32,7 +32,7 @@ void TagCheck::announce_protection(TableGroup tables) {
   bool is_protected = true;
   for (const IncarnationTable& table : tables) {
     const std::string obstacle =
-        table.has_revision_10 ? registry_.recovery_obstacle(table.name) : "";
+        table.reports_obstacles ? registry_.recovery_obstacle(table.name) : "";
     if (obstacle.empty()) continue;
     is_protected = false;
     if (obstacles_.insert(obstacle).second)

@@ -56,7 +56,7 @@ void FateNotices::forget(const std::string& id) {
 }
 
 JobFate FateNotices::fate_of(const std::string& kind, const std::string& id,
-                             std::size_t namesakes) const {
+                             std::size_t jobs_with_same_id) const {
   const std::lock_guard lock(mutex_);
   const auto found = fates_.find(id);
   if (found == fates_.end()) {
@@ -64,9 +64,9 @@ JobFate FateNotices::fate_of(const std::string& kind, const std::string& id,
     return usual == defaults_.end() ? JobFate::unreported : usual->second;
   }
   const std::vector<JobFate>& fates = found->second;
-  if (namesakes == 1) return fates.back();
-  const bool agree =
-      fates.size() == namesakes && std::ranges::count(fates, fates.back()) == std::ssize(fates);
+  if (jobs_with_same_id == 1) return fates.back();
+  const bool agree = fates.size() == jobs_with_same_id &&
+                     std::ranges::count(fates, fates.back()) == std::ssize(fates);
   return agree ? fates.back() : JobFate::unreported;
 }
 

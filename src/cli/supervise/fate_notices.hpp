@@ -24,8 +24,9 @@ class FateNotices {
   void clear();
   void forget(const std::string& id);
 
-  // A job's notice names no kind. `namesakes` is the number of jobs in the batch with this id.
-  JobFate fate_of(const std::string& kind, const std::string& id, std::size_t namesakes) const;
+  // A job's notice names no kind. `jobs_with_same_id` counts within the batch.
+  JobFate fate_of(const std::string& kind, const std::string& id,
+                  std::size_t jobs_with_same_id) const;
 
  private:
   void add(std::string_view message);

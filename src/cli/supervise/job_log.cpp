@@ -21,8 +21,8 @@ std::vector<Concluded> JobLog::conclude_page(const Holder& holder,
   if (incomplete_passes_ == 0) notices_.clear();
   std::vector<Concluded> results = claims_.conclude_page(holder, conclusions, limit);
   if (take_delivery_) delivery_ = take_delivery_();
-  std::map<std::string_view, std::size_t> namesakes;
-  for (const Conclusion& conclusion : conclusions) ++namesakes[conclusion.held.id];
+  std::map<std::string_view, std::size_t> jobs_with_same_id;
+  for (const Conclusion& conclusion : conclusions) ++jobs_with_same_id[conclusion.held.id];
   for (const Conclusion& conclusion : conclusions) {
     const Held& job = conclusion.held;
     JobFacts& facts = jobs_[{job.kind, job.id}];
@@ -30,7 +30,7 @@ std::vector<Concluded> JobLog::conclude_page(const Holder& holder,
     if (std::string rule = presumption_rule_in(facts.evidence); !rule.empty()) {
       presumptions_[{job.kind, job.id}] = std::move(rule);
     }
-    facts.fate = notices_.fate_of(job.kind, job.id, namesakes[job.id]);
+    facts.fate = notices_.fate_of(job.kind, job.id, jobs_with_same_id[job.id]);
   }
   return results;
 }

@@ -46,6 +46,13 @@ std::string array_parameter(std::span<const Parameter> elements) {
 
 int Result::rows() const noexcept { return PQntuples(rows_of(rows_)); }
 
+int Result::column(const char* name) const {
+  const int position = PQfnumber(rows_of(rows_), name);
+  if (position < 0)
+    throw StoreError(StoreCode::malformed, std::string("the result has no column ") + name);
+  return position;
+}
+
 bool Result::is_null(int row, int column) const noexcept {
   return PQgetisnull(rows_of(rows_), row, column) != 0;
 }

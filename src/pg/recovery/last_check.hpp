@@ -10,7 +10,7 @@ struct recorded_check {
   std::string_view note;
   bool found_dead;
   instant at;
-  std::optional<instant> waited_at;  // for a job that met a lock: its last vain wait
+  std::optional<instant> waited_at;  // when its last lock wait timed out
   bool was_applied;
 };
 std::optional<recorded_check> read_last_check(const locked_control& job);
@@ -25,7 +25,7 @@ struct incident_history {
 };
 incident_history read_incident_history(const locked_control& job);
 
-// The evidence from which those two read.
+// Build the evidence JSON that the functions above parse.
 Datum handover_evidence(std::string_view host);
 Datum with_wait_time(Datum evidence, instant waited_at);
 

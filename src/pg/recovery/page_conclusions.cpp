@@ -356,8 +356,8 @@ class page_conclusions {
 
 }  // namespace
 
-bounded<std::string_view> conclude_all(session& in, const page_request& asked, const bounded<fenced_claim>& founds) {
-  return page_conclusions(in, asked).run(founds);
+bounded<std::string_view> conclude_all(session& in, const page_request& asked, const bounded<fenced_claim>& claims) {
+  return page_conclusions(in, asked).run(claims);
 }
 
 }  // namespace ql3::pg

@@ -24,7 +24,7 @@ struct page_request {
   bounded<job_request> jobs;  // by input position
 };
 
-// Concludes those of `founds` that hold, and returns their results. Both are in key order.
-bounded<std::string_view> conclude_all(session& in, const page_request& asked, const bounded<fenced_claim>& founds);
+// Concludes the `claims` that are still valid, and returns their results. Both are in key order.
+bounded<std::string_view> conclude_all(session& in, const page_request& asked, const bounded<fenced_claim>& claims);
 
 }  // namespace ql3::pg

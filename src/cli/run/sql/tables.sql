@@ -4,21 +4,27 @@
 -- --schema, a table is therefore trusted only if the worker's role already depends on its owner.
 -- A preset's table in ql3's own schema names the queue's schema in its comment. It counts as being
 -- there only if its owner has a relation in that schema.
-SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text,
+SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name,
        $1::text[] IS NOT NULL
        OR pg_catalog.pg_has_role(session_user, c.relowner, 'MEMBER')
           AND NOT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = session_user)
        OR pg_catalog.pg_has_role(c.relowner, (SELECT datdba FROM pg_catalog.pg_database
                                                WHERE datname = current_catalog), 'MEMBER')
        OR home.nspname = ANY (pg_catalog.current_schemas(false))
-          AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE'),
+          AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE') AS is_trusted,
        c.oid,
-       '_incarnation_stop' = ANY (suffixes), '_incarnation_witness' = ANY (suffixes),
-       c.reltuples > 10000, {}, '_tag_in' = ANY (suffixes),
-       '_incarnation_shutdown' = ANY (suffixes), '_incarnation_fenced' = ANY (suffixes),
-       '_incarnation_recover' = ANY (suffixes),
-       '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes),
-       '_incarnation_obstacle' = ANY (suffixes), '_incarnation_took' = ANY (suffixes), home.nspname
+       '_incarnation_stop' = ANY (suffixes) AS has_stops,
+       '_incarnation_witness' = ANY (suffixes) AS can_presume,
+       c.reltuples > 10000 AS is_crowded,
+       {} AS catalog_mark,
+       '_tag_in' = ANY (suffixes) AS reads_names,
+       '_incarnation_shutdown' = ANY (suffixes) AS notes_shutdowns,
+       '_incarnation_fenced' = ANY (suffixes) AS stops_fenced_workers,
+       '_incarnation_recover' = ANY (suffixes) AS wrappers_can_recover,
+       '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes) AS has_quiet_renewal,
+       '_incarnation_obstacle' = ANY (suffixes) AS reports_obstacles,
+       '_incarnation_took' = ANY (suffixes) AS notes_takers,
+       home.nspname AS queue_schema
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
