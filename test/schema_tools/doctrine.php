@@ -44,7 +44,6 @@ if ($argv[1] === 'rollback') {
 } else {
     $manager = $db->createSchemaManager();
     [$actual, $model] = [$manager->introspectSchema(), $tool->getSchemaFromMetadata($classes)];
-    $model->createNamespace('public');
     $statements = fn ($from, $to) => $db->getDatabasePlatform()->getAlterSchemaSQL($manager->createComparator()->compareSchemas($from, $to));
     [$up, $down] = [$statements($actual, $model), $statements($model, $actual)];
     if ($argv[1] === 'difference') exit(implode("\n", [...$up, ...$down]));

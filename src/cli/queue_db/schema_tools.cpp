@@ -40,7 +40,7 @@ constexpr const char* rails_initializer =
 
 // DBAL does not apply its filter to the names of schemas. So this adds them to the model, or each
 // migration's down() would try to create them. So would doctrine:schema:create, which runs only
-// where none of the model's tables exists.
+// where none of the model's tables exists. DBAL makes the same mistake with the schema public.
 constexpr const char* doctrine_listener =
     R"(<?php namespace App\EventListener; )"
     R"(#[\Doctrine\Bundle\DoctrineBundle\Attribute\AsDoctrineListener('postGenerateSchema')] )"
@@ -48,7 +48,7 @@ constexpr const char* doctrine_listener =
     "$model = $event->getSchema(); "
     "$database = $event->getEntityManager()->getConnection()->createSchemaManager(); "
     "if (!array_filter($database->listTableNames(), [$model, 'hasTable'])) return; "
-    "foreach (preg_grep('/^ql3(_|$)/', $database->listSchemaNames()) as $name) "
+    "foreach (preg_grep('/^(ql3(_|$)|public$)/', $database->listSchemaNames()) as $name) "
     "if (!$model->hasNamespace($name)) $model->createNamespace($name); } }";
 
 // docs/6-reference/schema-tools.md has the same rows, and the releases that were tried.
