@@ -4,6 +4,7 @@
 #include "pg/dispatch/durability.hpp"
 #include "pg/dispatch/halt.hpp"
 #include "pg/dispatch/last_permit.hpp"
+#include "pg/dispatch/restore_mark.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/server/digest.hpp"
 #include "pg/server/extension.hpp"
@@ -108,8 +109,6 @@ bool is_of_live_installation(TupleTableSlot* row, const live_lineage& live) {
 }
 
 bool records_other_backup(TupleTableSlot* row, const backup_label& backup) {
-  // The extension's scripts read the lineage before they add the column.
-  if (row->tts_tupleDescriptor->natts < lineage_backup) return false;
   return slot_attisnull(row, lineage_backup) || text_of(checked_column(row, lineage_backup, TEXTOID)) != backup.name;
 }
 
@@ -120,6 +119,25 @@ uuid_value installation_after_restore(const uuid_value& before, const backup_lab
   uuid_value after{};
   std::memcpy(after.bytes, digest, sizeof after.bytes);
   return after;
+}
+
+// Only a restore that kept its timeline can be repeated with the WAL that followed it.
+bool needs_mark(const live_lineage& live, const backup_label& backup) { return backup.timeline == live.timeline; }
+
+bool lacks_mark(const live_lineage& live, const backup_label& backup) {
+  static constinit uuid_value marked{};  // the installation whose mark this session has seen
+  if (!needs_mark(live, backup) || marked == live.installation) return false;
+  if (!has_restore_mark(installation_after_restore(live.installation, backup))) return true;
+  marked = live.installation;
+  return false;
+}
+
+// The label for a row of the live lineage.
+std::optional<std::string_view> label_to_record(const live_lineage& live) {
+  std::optional<backup_label> const backup = backup_started_from();
+  if (!backup) return std::nullopt;
+  if (needs_mark(live, *backup)) write_restore_mark(installation_after_restore(live.installation, *backup));
+  return backup->name;
 }
 
 bool read_installation(uuid_value& installation) {
@@ -136,35 +154,53 @@ bool read_installation(uuid_value& installation) {
   return found;
 }
 
+// With the id of ql3.installation, and without the rows.
+live_lineage read_stored_lineage() {
+  live_lineage live{};
+  char identifier[24];
+  pg_snprintf(identifier, sizeof identifier, UINT64_FORMAT, GetSystemIdentifier());
+  live.system_identifier = keep_text(identifier);
+  live.timeline = live_timeline();
+  live.database = MyDatabaseId;
+  if (!read_installation(live.installation))
+    throw error(sqlstate::internal_error, "ql3.installation is empty", "The extension was tampered with.");
+  return live;
+}
+
 struct lineage_rows {
   bool has_live;
   uuid_value live;
   bool has_others;
   bool is_restored;
+  bool has_labels;  // the extension's scripts read the lineage before they add that column
 };
 
-// The server was restored if it has a label, and the live lineage recorded another one or none. A promoted standby has
-// a label too, but of an earlier timeline, and its own row then records that label. So where the live lineage has no
-// row yet, only a label of the live timeline shows a restore. A missing label is no evidence: anybody may delete it.
+// The server was restored if it has a label, and the live lineage recorded another one or none, or recorded this one in
+// another data directory (dispatch/restore_mark.hpp). A promoted standby has a label too, but of an earlier timeline,
+// and its own row then records that label. So where the live lineage has no row yet, only a label of the live timeline
+// shows a restore. A missing label is no evidence, because anybody may delete it.
 lineage_rows read_rows(const live_lineage& live) {
   std::optional<backup_label> const backup = backup_started_from();
   Snapshot const snapshot = fresh_snapshot();
-  lineage_rows const found = call([&] {
+  lineage_rows found = call([&] {
     lineage_rows read{};
     each_row("dispatch_lineage", snapshot, [&](TupleTableSlot* row) {
+      read.has_labels = row->tts_tupleDescriptor->natts >= lineage_backup;
       bool const is_ours = is_of_live_installation(row, live);
       if (is_ours && DatumGetInt64(checked_column(row, lineage_timeline, INT8OID)) == live.timeline) {
         read.live = uuid_at(row, lineage_id);
         read.has_live = true;
-        read.is_restored = backup && records_other_backup(row, *backup);
+        read.is_restored = backup && read.has_labels && records_other_backup(row, *backup);
       } else {
         read.has_others = true;
-        if (is_ours && !read.has_live) read.is_restored = backup && backup->timeline == live.timeline;
+        if (is_ours && !read.has_live)
+          read.is_restored = backup && read.has_labels && backup->timeline == live.timeline;
       }
     });
     return read;
   });
   release_snapshot(snapshot);
+  if (backup && found.has_labels && found.has_live && !found.is_restored) found.is_restored = lacks_mark(live, *backup);
   return found;
 }
 
@@ -194,6 +230,13 @@ Datum live_backup_row(FunctionCallInfo fcinfo) {
       result_row().text(backup->name).boolean(is_unconfirmed).into(result);
   });
   return Datum(0);
+}
+
+// For the update to 1.11.0, which takes the present label as confirmed.
+Datum adopt_backup_label(FunctionCallInfo fcinfo) {
+  std::optional<std::string_view> const label = label_to_record(read_stored_lineage());
+  fcinfo->isnull = !label;
+  return label ? text_datum(*label) : Datum(0);
 }
 
 Datum confirm_promotion(FunctionCallInfo fcinfo) {
@@ -232,23 +275,17 @@ live_lineage for_caller(live_lineage live) {
 }
 
 live_lineage read_live_lineage() {
-  live_lineage live{};
-  char identifier[24];
-  pg_snprintf(identifier, sizeof identifier, UINT64_FORMAT, GetSystemIdentifier());
-  live.system_identifier = keep_text(identifier);
-  live.timeline = live_timeline();
-  live.database = MyDatabaseId;
-  if (!read_installation(live.installation))
-    throw error(sqlstate::internal_error, "ql3.installation is empty", "The extension was tampered with.");
+  live_lineage live = read_stored_lineage();
   lineage_rows known = read_rows(live);
-  if (known.is_restored) {
+  // The derived id can have a row too, from an earlier restore of the same backup.
+  while (known.is_restored) {
     // A newer session may have recorded the lineage without a label that this one still remembers.
     forget_backup_label();
-    if (std::optional<backup_label> const backup = backup_started_from()) {
-      live.installation = installation_after_restore(live.installation, *backup);
-      live.is_provisional = true;
-      known = read_rows(live);
-    }
+    std::optional<backup_label> const backup = backup_started_from();
+    if (!backup) break;
+    live.installation = installation_after_restore(live.installation, *backup);
+    live.is_provisional = true;
+    known = read_rows(live);
   }
   if (known.has_live) live.row = known.live;
   live.has_others = known.has_others;
@@ -271,9 +308,7 @@ live_lineage writing_lineage() {
 
 uuid_value ensure_lineage_row(const live_lineage& live) {
   if (live.row) return *live.row;
-  std::optional<backup_label> const backup = backup_started_from();
-  std::optional<std::string_view> const label = backup ? std::optional(backup->name) : std::nullopt;
-  insert_lineage.write(live_params(live).add(uuid_datum(random_uuid())).time(clock_now()).text(label));
+  insert_lineage.write(live_params(live).add(uuid_datum(random_uuid())).time(clock_now()).text(label_to_record(live)));
   lineage_rows const found = read_rows(live);
   if (!found.has_live)
     throw error(sqlstate::lock_not_available, "another session is recording the lineage", "Repeat the call.");
@@ -329,4 +364,5 @@ void define_lineage_settings() {
 
 QL3_FUNCTION(ql3_live_lineage, ql3::pg::live_lineage_row)
 QL3_FUNCTION(ql3_live_backup, ql3::pg::live_backup_row)
+QL3_FUNCTION(ql3_adopt_backup_label, ql3::pg::adopt_backup_label)
 QL3_FUNCTION(ql3_confirm_promotion, ql3::pg::confirm_promotion)

@@ -96,9 +96,9 @@ class Shop:
         self.shell(f"cp -a backup data; {then}")
         self.start()
 
-    def confirm(self):
+    def confirm(self, **options):
         assert self.sql("SELECT ql3.ql3_confirm_promotion(system_identifier, timeline, 'drained', 'checked')"
-                        " FROM ql3.ql3_live_lineage()") == "confirmed"
+                        " FROM ql3.ql3_live_lineage()", **options) == "confirmed"
 
     def runs(self, event):
         reasons = self.rows("SELECT reason FROM ql3.dispatch_halted", role="On Call")

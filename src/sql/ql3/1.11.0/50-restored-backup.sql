@@ -18,9 +18,11 @@ INSERT INTO ql3_update.old_grants
     FROM ql3_update.old_grants WHERE (extension, class, name) = ('ql3', 'ROUTINE', 'ql3_live_lineage');
 
 -- Earlier releases recorded no label, so this one may be years old. It must not halt a healthy server.
+CREATE FUNCTION ql3_update.adopt_backup_label() RETURNS text LANGUAGE c AS '$libdir/ql3', 'ql3_adopt_backup_label';
 UPDATE ql3.dispatch_lineage AS l SET backup = started.backup
-  FROM ql3.ql3_live_backup() AS started, ql3.ql3_live_lineage() AS live, ql3.installation AS i
- WHERE (l.system_identifier, l.timeline, l.database, l.installation)
+  FROM ql3_update.adopt_backup_label() AS started (backup), ql3.ql3_live_lineage() AS live, ql3.installation AS i
+ WHERE started.backup IS NOT NULL
+   AND (l.system_identifier, l.timeline, l.database, l.installation)
        = (live.system_identifier, live.timeline, live.database, i.installation);
 
 -- A restored backup is one cause, however many earlier lineages it holds.
