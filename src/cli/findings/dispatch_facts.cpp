@@ -20,8 +20,10 @@ SELECT pg_catalog.min(attempt::text) AS first_attempt, pg_catalog.count(*) AS at
        coalesce(action, '(pruned)') AS action, cause, pg_catalog.max(standing) AS standing,
        pg_catalog.mode() WITHIN GROUP (ORDER BY pg_catalog.left(detail, 100)) AS commonest_detail,
        pg_catalog.count(DISTINCT detail) AS details,
-       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', '{utc_format}') AS first_claim,
-       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', '{utc_format}') AS last_claim,
+       pg_catalog.to_char(pg_catalog.min(claimed_at) AT TIME ZONE 'UTC', '{utc_format}')
+         AS first_claim,
+       pg_catalog.to_char(pg_catalog.max(claimed_at) AT TIME ZONE 'UTC', '{utc_format}')
+         AS last_claim,
        pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', '{utc_format}') AS due_by,
        {awaited} AS awaited_check
   FROM (SELECT o.attempt, o.request_uid, o.item, o.action, o.standing, o.detail, o.claimed_at,

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include "cli/run/server_response.hpp"
 #include "client/base/text.hpp"
@@ -50,15 +49,6 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
                        usename = session_user AND datname = current_catalog AS own_login
                   FROM pg_catalog.pg_stat_activity
                  WHERE pid <> pg_catalog.pg_backend_pid() AND login IS NOT NULL OFFSET 0) AS s)";
-
-constexpr const char* own_sessions_query = R"(
-SELECT pid, (1000 * pg_catalog.date_part('epoch', pg_catalog.now() - backend_start))::bigint,
-       pg_catalog.starts_with(state, 'idle') IS TRUE,
-       client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
-  FROM pg_catalog.set_config('role', 'none', true) AS login,
-       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
- WHERE application_name = $1::text AND usename = session_user AND datname = current_catalog
-   AND backend_type = 'client backend')";
 
 ConnectionOptions noting_missed_standby(ConnectionOptions options, bool& missed) {
   options.on_notice = [&missed](std::string_view /*state*/, std::string_view message) {
@@ -347,19 +337,6 @@ bool Registry::report_children(TableGroup tables, const ChildReport& report) {
   return false;
 }
 
-std::vector<OwnSession> Registry::own_sessions() {
-  const Result result = query(own_sessions_query, {launch_.self.tag});
-  const bool uses_tcp = connection_.endpoint().socket_file.empty();
-  std::vector<OwnSession> found;
-  found.reserve(static_cast<std::size_t>(result.rows()));
-  for (int row = 0; row < result.rows(); ++row) {
-    found.push_back({static_cast<pid_t>(result.integer(row, 0)),
-                     Milliseconds(result.integer(row, 1)), result.boolean(row, 2),
-                     uses_tcp && result.boolean(row, 3)});
-  }
-  return found;
-}
-
 void Registry::record_exit(const std::string& table, const Incarnation& incarnation,
                            int wait_status) {
   call(table, "exit($1::text, $2::integer)", {incarnation.tag, std::to_string(wait_status)});
@@ -393,15 +370,6 @@ TaggedSessions Registry::sessions() {
 
 bool Registry::has_job(const std::string& table) {
   return call(table, "has_job($1::text) IS TRUE", {launch_.self.tag}).boolean(0, 0);
-}
-
-bool Registry::is_unproxied() {
-  const Result result = query("SELECT pg_catalog.inet_client_port()", {});
-  const Connection::Endpoint own = connection_.endpoint();
-  if (!result.is_null(0, 0)) return result.integer(0, 0) == own.local_port;
-  // A proxy such as Cloud SQL's can have a Unix socket at both ends. Only the server itself keeps
-  // a lock file beside its socket.
-  return !own.socket_file.empty() && access((own.socket_file + ".lock").c_str(), F_OK) == 0;
 }
 
 }  // namespace ql3::cli::wrapper

@@ -1,0 +1,43 @@
+// Whether the wrapper's connection and its worker's sessions reach the server directly.
+#include <unistd.h>
+
+#include "cli/run/registry.hpp"
+
+namespace ql3::cli::wrapper {
+
+namespace {
+
+constexpr const char* own_sessions_query = R"(
+SELECT pid, (1000 * pg_catalog.date_part('epoch', pg_catalog.now() - backend_start))::bigint,
+       pg_catalog.starts_with(state, 'idle') IS TRUE,
+       client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
+  FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
+ WHERE application_name = $1::text AND usename = session_user AND datname = current_catalog
+   AND backend_type = 'client backend')";
+
+}  // namespace
+
+std::vector<OwnSession> Registry::own_sessions() {
+  const Result result = query(own_sessions_query, {launch_.self.tag});
+  const bool uses_tcp = connection_.endpoint().socket_file.empty();
+  std::vector<OwnSession> found;
+  found.reserve(static_cast<std::size_t>(result.rows()));
+  for (int row = 0; row < result.rows(); ++row) {
+    found.push_back({static_cast<pid_t>(result.integer(row, 0)),
+                     Milliseconds(result.integer(row, 1)), result.boolean(row, 2),
+                     uses_tcp && result.boolean(row, 3)});
+  }
+  return found;
+}
+
+bool Registry::is_unproxied() {
+  const Result result = query("SELECT pg_catalog.inet_client_port()", {});
+  const Connection::Endpoint own = connection_.endpoint();
+  if (!result.is_null(0, 0)) return result.integer(0, 0) == own.local_port;
+  // A proxy such as Cloud SQL's can have a Unix socket at both ends. Only the server itself keeps
+  // a lock file beside its socket.
+  return !own.socket_file.empty() && access((own.socket_file + ".lock").c_str(), F_OK) == 0;
+}
+
+}  // namespace ql3::cli::wrapper
