@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 7a2de45fc49aed32
+-- Scripts: d86ef961183f1eb6
 
 CREATE SCHEMA ql3;
 

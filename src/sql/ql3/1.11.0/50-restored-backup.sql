@@ -4,6 +4,19 @@ ALTER TABLE ql3.dispatch_lineage ADD COLUMN backup text COLLATE "C";
 COMMENT ON COLUMN ql3.dispatch_lineage.backup IS
   'The backup from which the server had last been started, as ql3_live_backup names it. Another one means a restore.';
 
+-- The publisher cannot see whether its subscribers have the column, so it cannot refuse the wrong order.
+DO $$
+DECLARE
+  publications constant text := (SELECT string_agg(quote_ident(pubname), ', ' ORDER BY pubname) FROM pg_publication_tables
+                                  WHERE (schemaname, tablename) = ('ql3', 'dispatch_lineage'));
+BEGIN
+  IF publications IS NOT NULL THEN
+    RAISE WARNING 'this update adds a column to ql3.dispatch_lineage, which is in the publication %', publications
+      USING HINT = 'Update the extension on each subscriber now, unless you have already. '
+                   'A subscriber stops at the next change of that table, and resumes once it is updated.';
+  END IF;
+END $$;
+
 CREATE FUNCTION ql3.ql3_live_backup() RETURNS TABLE (backup text, needs_confirmation boolean)
   LANGUAGE c STABLE PARALLEL RESTRICTED ROWS 1 SET search_path = pg_catalog, pg_temp
   AS '$libdir/ql3', 'ql3_live_backup';
