@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: d86ef961183f1eb6
+-- Scripts: 3c54b36a91ede89e
 
 CREATE SCHEMA ql3;
 
@@ -1079,6 +1079,17 @@ CREATE FUNCTION ql3.recent_claimers(kind text, generation bigint) RETURNS SETOF 
     AS '$libdir/ql3', 'ql3_recent_claimers';
 
 COMMENT ON FUNCTION ql3.recent_claimers(kind text, generation bigint) IS 'Internal: the latest callers of ql3_claim for a source, from shared memory.';
+
+CREATE FUNCTION ql3.replace_replicated_profile() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+BEGIN
+  DELETE FROM ql3.granted_profiles WHERE (role_name, profile) = (NEW.role_name, NEW.profile);
+  RETURN NEW;
+END $$;
+
+COMMENT ON FUNCTION ql3.replace_replicated_profile() IS 'Trigger: a replicated profile replaces the subscriber''s own.';
 
 CREATE FUNCTION ql3.role_called(role_name text) RETURNS oid
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -2674,6 +2685,10 @@ CREATE INDEX dispatches_unreleased_idx ON ql3.dispatches USING btree (request_ui
 
 CREATE INDEX dispatches_unsent_idx ON ql3.dispatches USING btree (claimed_at) WHERE (state = 'not_sent'::text);
 
+CREATE UNIQUE INDEX granted_profiles_identity ON ql3.granted_profiles USING btree (role_name, profile, granted_at);
+
+ALTER TABLE ONLY ql3.granted_profiles REPLICA IDENTITY USING INDEX granted_profiles_identity;
+
 CREATE INDEX judgements_target_idx ON ql3.judgements USING btree (id, kind, judgement_id);
 
 CREATE INDEX recovery_pages_claimed_at_idx ON ql3.recovery_pages USING btree (claimed_at);
@@ -2721,6 +2736,10 @@ CREATE TRIGGER own_rows BEFORE INSERT OR DELETE OR UPDATE ON ql3.schema_capabili
 ALTER TABLE ql3.schema_capabilities ENABLE ALWAYS TRIGGER own_rows;
 
 CREATE TRIGGER ql3_convert_restored BEFORE INSERT ON ql3.dispatches FOR EACH ROW WHEN (((new.state = 'unknown'::text) AND (new.writer_outcome = 'unknown'::text) AND (new.judged_outcome IS NULL) AND (new.override_outcome IS NULL))) EXECUTE FUNCTION ql3.convert_restored_attempt();
+
+CREATE TRIGGER replace_own BEFORE INSERT ON ql3.granted_profiles FOR EACH ROW EXECUTE FUNCTION ql3.replace_replicated_profile();
+
+ALTER TABLE ql3.granted_profiles ENABLE REPLICA TRIGGER replace_own;
 
 CREATE TRIGGER guard_attempt BEFORE UPDATE ON ql3_ledger.run_attempts FOR EACH ROW EXECUTE FUNCTION ql3_ledger.guard_attempt();
 
