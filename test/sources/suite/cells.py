@@ -214,7 +214,7 @@ def main():
 
     is_release = arguments.words == ["release"]
     cells = select([] if is_release else arguments.words)
-    if is_release and not (arguments.all or tap.SAMPLE == "all"):
+    if is_release and not arguments.all:
         cells = release_cells([cell for cell in cells if not cell.obstacle()], tap.SAMPLE)
     elif not (arguments.all or arguments.words or tap.SAMPLE == "all"):
         cells = sample_of(cells)
