@@ -63,6 +63,12 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: "dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchhalted"}
+      - alert: Ql3DispatchUnchecked
+        # A standby cannot see every halt, so it counts only if no other server reports.
+        expr: (ql3_exporter_standby == 0 unless ql3_halted_causes) or (ql3_exporter_standby unless on () ql3_halted_causes)
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "the exporter cannot see whether dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchunchecked"}
       - alert: Ql3HorizonHeld
         expr: ql3_horizon_age_seconds > 900
         for: 5m

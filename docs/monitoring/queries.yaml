@@ -1,5 +1,13 @@
 # Queries for prometheus-postgres-exporter (--extend.query-path). Its role needs the observer profile.
 # Each query is bounded like the view it reads: docs/3-operate/alerts.md.
+# A query returns no value for what its role or its server cannot see, because a zero would look healthy.
+ql3_exporter:
+  query: "SELECT pg_is_in_recovery()::int AS standby"
+  metrics:
+    - standby:
+        usage: "GAUGE"
+        description: "1 on a standby. It needs no privilege, so it is present even if the other queries fail"
+
 ql3_backlog:
   query: "SELECT kind, state, targets, extract(epoch FROM statement_timestamp() - due_since) AS overdue_seconds, most_failures FROM ql3.backlog WHERE attached"
   metrics:
@@ -20,24 +28,24 @@ ql3_backlog:
         description: "Highest failure count"
 
 ql3_dispatches:
-  query: "SELECT s.standing, count(o.attempt) AS attempts, coalesce(extract(epoch FROM max(o.age)), 0) AS oldest_seconds FROM unnest('{claimed,in flight,overdue,unknown,conflict}'::text[]) AS s (standing) LEFT JOIN ql3.dispatches_open AS o ON o.standing = s.standing GROUP BY s.standing"
+  query: "SELECT s.standing, count(o.attempt) AS attempts, coalesce(extract(epoch FROM max(o.age)), 0) AS oldest_seconds FROM unnest('{claimed,in flight,overdue,unknown,conflict}'::text[]) AS s (standing) LEFT JOIN ql3.dispatches_open AS o ON o.standing = s.standing WHERE ql3.may_see('dispatch') GROUP BY s.standing"
   metrics:
     - standing:
         usage: "LABEL"
         description: "claimed, in flight, overdue, unknown or conflict"
     - attempts:
         usage: "GAUGE"
-        description: "Attempts in this state"
+        description: "Attempts in this state; absent if the role lacks the kind dispatch"
     - oldest_seconds:
         usage: "GAUGE"
         description: "Age of the oldest"
 
 ql3_halted:
-  query: "SELECT count(*) AS causes, coalesce(extract(epoch FROM statement_timestamp() - min(since) FILTER (WHERE halt IS NOT NULL)), 0) AS seconds FROM ql3.dispatch_halted"
+  query: "SELECT count(*) AS causes, coalesce(extract(epoch FROM statement_timestamp() - min(since) FILTER (WHERE halt IS NOT NULL)), 0) AS seconds FROM ql3.dispatch_halted HAVING count(*) > 0 OR (ql3.may_see('dispatch') AND NOT pg_is_in_recovery())"
   metrics:
     - causes:
         usage: "GAUGE"
-        description: "Manual halts and unconfirmed promotions or restores"
+        description: "Manual halts and unconfirmed promotions or restores; absent if the role lacks the kind dispatch, and on a standby without a manual halt"
     - seconds:
         usage: "GAUGE"
         description: "Age of the oldest manual halt"
@@ -53,11 +61,11 @@ ql3_horizon:
         description: "Transactions that VACUUM must keep for the worst holder, slots included"
 
 ql3_audit:
-  query: "SELECT count(*) FILTER (WHERE NOT sound) AS unsound, coalesce(max(event_id), 0) AS last_event FROM ql3.audit WHERE event_id > (SELECT coalesce(max(event_id), 0) - 1000 FROM ql3.audit)"
+  query: "SELECT CASE WHEN ql3.may_see(NULL) OR bool_or(NOT sound) THEN count(*) FILTER (WHERE NOT sound) END AS unsound, coalesce(max(event_id), 0) AS last_event FROM ql3.audit WHERE event_id > (SELECT coalesce(max(event_id), 0) - 1000 FROM ql3.audit)"
   metrics:
     - unsound:
         usage: "GAUGE"
-        description: "Events among the last 1000 that break the hash chain"
+        description: "Events among the last 1000 that break the hash chain; NaN instead of 0 if the role sees only some kinds"
     - last_event:
         usage: "COUNTER"
         description: "Number of the last audit event"

@@ -146,6 +146,25 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchhalted"}
+  - name: Ql3DispatchUnchecked
+    interval: 1m
+    input_series:
+      - {series: 'ql3_exporter_standby{instance="primary"}', values: '0x9 stale'}
+      - {series: 'ql3_halted_causes{instance="primary"}', values: '0x9 stale'}
+      - {series: 'ql3_exporter_standby{instance="team"}', values: '0x9 stale'}
+      - {series: 'ql3_exporter_standby{instance="standby"}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Ql3DispatchUnchecked}
+      - eval_time: 6m
+        alertname: Ql3DispatchUnchecked
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: team}
+            exp_annotations: {summary: "the exporter cannot see whether dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchunchecked"}
+      - eval_time: 16m
+        alertname: Ql3DispatchUnchecked
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: standby}
+            exp_annotations: {summary: "the exporter cannot see whether dispatch is halted", runbook: "docs/3-operate/alerts.md#ql3dispatchunchecked"}
   - name: Ql3HorizonHeld
     interval: 1m
     input_series:
