@@ -6,8 +6,10 @@
 
 #include "cli/database_name.hpp"
 #include "cli/log.hpp"
+#include "cli/presets/registration.hpp"
 #include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
+#include "cli/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {
@@ -73,6 +75,12 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const std::s
   }
   if (const std::string known = kinds_hint(queue); !request.kinds.empty() && !known.empty())
     hint = known + " " + hint;
+  if (request.kinds.empty() && presets::has_extension(queue)) {
+    hint = fmt::format(
+        "A database that uses only dispatch needs no setup, and has no reporter: for alerts, run "
+        "\"{}\" from cron. {}",
+        printed_command("doctor"), hint);
+  }
   std::string wanted = request.is_standalone ? "to set up" : "to watch";
   if (!request.kinds.empty()) wanted = fmt::format("of kind {}", fmt::join(request.kinds, ", "));
   throw StoreError(

@@ -3,6 +3,7 @@
 #include <cctype>
 #include <optional>
 #include <set>
+#include <sstream>
 
 #include "cli/log.hpp"
 #include "cli/options/database.hpp"
@@ -73,6 +74,7 @@ void group_advanced_options(CLI::App& app) {
 bool set_up_when_possible(const SetupOptions& options, const std::function<void()>& set_up) {
   constexpr auto pause = std::chrono::seconds(2);
   std::optional<SignalWatch> signals;
+  std::string logged_hint;
   for (;;) {
     try {
       set_up();
@@ -81,6 +83,13 @@ bool set_up_when_possible(const SetupOptions& options, const std::function<void(
       if (!options.wait || !may_appear_later(error)) throw;
       if (!signals) signals.emplace("stopping", "stopping");
       log::warn("waiting for the queue: {}", failure_reason(error));
+      // The queue may never come, as in a database that only dispatches.
+      const std::string& hint = error.server().hint;
+      if (error.word() == no_queue_word && hint != logged_hint) {
+        std::istringstream lines(hint);
+        for (std::string line; std::getline(lines, line);) log::warn("hint: {}", line);
+        logged_hint = hint;
+      }
     }
     if (!sleep_until(boot_clock(), BootClock::now() + pause, signals->shutdown().drain))
       return false;
