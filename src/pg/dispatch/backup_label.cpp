@@ -27,7 +27,9 @@ std::size_t read_label_head(char (&head)[label_head_size]) {
   std::size_t const size = file == nullptr ? 0 : std::fread(head, 1, sizeof head, file);
   // A label that cannot be read may be that of a restore, so it must not count as a missing one.
   if (file == nullptr || std::ferror(file) != 0)
-    ereport(ERROR, (errcode_for_file_access(), errmsg("could not read file \"%s\": %m", BACKUP_LABEL_OLD)));
+    ereport(ERROR, (errcode_for_file_access(), errmsg("could not read file \"%s\": %m", BACKUP_LABEL_OLD),
+                    errhint("Make that file in the data directory readable by the server's operating system user. "
+                            "Do not delete it, because it may be the only evidence of a restore.")));
   FreeFile(file);
   return size;
 }
