@@ -44,9 +44,13 @@ def from_alias(alias: str) -> Union[Pooled, Unpooled]:
     if getattr(wrapper, "pool", None):
         return Pooled(_DjangoPool(connections, alias))
 
+    # When its tests end, Django points the alias back at the real database. A call that is still running must not follow it.
+    name = connections.create_connection(alias).settings_dict["NAME"]
+
     def connect() -> Loan:
         _obey_test_guard(connections, alias)
         separate = connections.create_connection(alias)
+        separate.settings_dict = {**separate.settings_dict, "NAME": name}
         separate.connect()
         connection = separate.connection
         connection.commit()  # With AUTOCOMMIT off, a connection_created receiver may have begun a transaction.
