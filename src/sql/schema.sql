@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 3c54b36a91ede89e
+-- Scripts: 89480efd937c6e0d
 
 CREATE SCHEMA ql3;
 
@@ -1080,16 +1080,31 @@ CREATE FUNCTION ql3.recent_claimers(kind text, generation bigint) RETURNS SETOF 
 
 COMMENT ON FUNCTION ql3.recent_claimers(kind text, generation bigint) IS 'Internal: the latest callers of ql3_claim for a source, from shared memory.';
 
-CREATE FUNCTION ql3.replace_replicated_profile() RETURNS trigger
+CREATE FUNCTION ql3.replace_own_rows() RETURNS trigger
     LANGUAGE plpgsql
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 BEGIN
-  DELETE FROM ql3.granted_profiles WHERE (role_name, profile) = (NEW.role_name, NEW.profile);
+  -- Only a subscription's worker has no query. A client can set session_replication_role too.
+  IF current_query() IS NOT NULL THEN
+    RETURN NEW;
+  END IF;
+  CASE TG_TABLE_NAME
+    WHEN 'granted_profiles' THEN
+      DELETE FROM ql3.granted_profiles WHERE (role_name, profile) = (NEW.role_name, NEW.profile);
+    WHEN 'recovery_kinds' THEN
+      DELETE FROM ql3.recovery_kinds WHERE kind = NEW.kind;
+    WHEN 'recovery_sources' THEN
+      DELETE FROM ql3.recovery_sources WHERE kind = NEW.kind;
+    WHEN 'audit_events' THEN
+      -- Each later event has the digest of the one that is replaced.
+      DELETE FROM ql3.audit_events
+       WHERE event_id >= NEW.event_id AND EXISTS (SELECT FROM ql3.audit_events WHERE event_id = NEW.event_id);
+  END CASE;
   RETURN NEW;
 END $$;
 
-COMMENT ON FUNCTION ql3.replace_replicated_profile() IS 'Trigger: a replicated profile replaces the subscriber''s own.';
+COMMENT ON FUNCTION ql3.replace_own_rows() IS 'Trigger: a replicated row replaces the subscriber''s own.';
 
 CREATE FUNCTION ql3.role_called(role_name text) RETURNS oid
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -2737,9 +2752,21 @@ ALTER TABLE ql3.schema_capabilities ENABLE ALWAYS TRIGGER own_rows;
 
 CREATE TRIGGER ql3_convert_restored BEFORE INSERT ON ql3.dispatches FOR EACH ROW WHEN (((new.state = 'unknown'::text) AND (new.writer_outcome = 'unknown'::text) AND (new.judged_outcome IS NULL) AND (new.override_outcome IS NULL))) EXECUTE FUNCTION ql3.convert_restored_attempt();
 
-CREATE TRIGGER replace_own BEFORE INSERT ON ql3.granted_profiles FOR EACH ROW EXECUTE FUNCTION ql3.replace_replicated_profile();
+CREATE TRIGGER replace_own BEFORE INSERT ON ql3.audit_events FOR EACH ROW EXECUTE FUNCTION ql3.replace_own_rows();
+
+ALTER TABLE ql3.audit_events ENABLE REPLICA TRIGGER replace_own;
+
+CREATE TRIGGER replace_own BEFORE INSERT ON ql3.granted_profiles FOR EACH ROW EXECUTE FUNCTION ql3.replace_own_rows();
 
 ALTER TABLE ql3.granted_profiles ENABLE REPLICA TRIGGER replace_own;
+
+CREATE TRIGGER replace_own BEFORE INSERT ON ql3.recovery_kinds FOR EACH ROW EXECUTE FUNCTION ql3.replace_own_rows();
+
+ALTER TABLE ql3.recovery_kinds ENABLE REPLICA TRIGGER replace_own;
+
+CREATE TRIGGER replace_own BEFORE INSERT ON ql3.recovery_sources FOR EACH ROW EXECUTE FUNCTION ql3.replace_own_rows();
+
+ALTER TABLE ql3.recovery_sources ENABLE REPLICA TRIGGER replace_own;
 
 CREATE TRIGGER guard_attempt BEFORE UPDATE ON ql3_ledger.run_attempts FOR EACH ROW EXECUTE FUNCTION ql3_ledger.guard_attempt();
 

@@ -2,6 +2,7 @@
 
 #include "pg/ready/catalog_form.hpp"
 #include "pg/server/arguments.hpp"
+#include "pg/server/own_statement.hpp"
 #include "pg/session/contract.hpp"
 
 namespace ql3::pg {
@@ -9,6 +10,28 @@ namespace ql3::pg {
 namespace {
 
 constexpr int shown_max = 12;  // differences that a detail spells out
+
+constinit statement select_subscriptions{R"sql(
+  SELECT string_agg(DISTINCT quote_ident(s.subname), ', '),
+         string_agg(DISTINCT format('DROP SUBSCRIPTION %I;', s.subname), ' ')
+    FROM pg_subscription AS s JOIN pg_subscription_rel AS r ON r.srsubid = s.oid JOIN pg_class AS c ON c.oid = r.srrelid
+   WHERE c.relnamespace::regnamespace::text = $1 HAVING count(*) > 0
+)sql",
+                                         TEXTOID};
+
+// A subscription is a difference too, but its remedy is not a new installation.
+bool report_subscriptions(readiness& to, const check& which, std::string_view extension) {
+  rows const found = select_subscriptions.run(params().text(extension));
+  if (found.size() == 0) return false;
+  long_text detail;
+  long_text remedy;
+  detail << "this database is a logical subscriber: " << found.text(0, 1) << " can overwrite the tables of "
+         << extension;
+  remedy << "Run ql3 on the publisher. Only if this database has replaced the publisher for good, run: "
+         << found.text(0, 2);
+  to.bad(which, detail.view(), remedy.view());
+  return true;
+}
 
 }  // namespace
 
@@ -51,6 +74,7 @@ std::int64_t find_changes(differences& seen, std::string_view extension, std::st
 }
 
 void compare_catalog(readiness& to, const check& which, std::string_view extension, std::string_view contract) {
+  if (report_subscriptions(to, which, extension)) return;
   differences seen;
   std::int64_t const objects = find_changes(seen, extension, contract);
   if (!seen.none()) {
