@@ -21,6 +21,6 @@ def url(worker_id: str) -> str:
 @pytest.fixture(autouse=True)
 def db(url: str) -> Iterator[psycopg.Connection]:
     with psycopg.connect(url, autocommit=True) as connection:
-        connection.execute("TRUNCATE jobs")
         connection.execute("SELECT ql3.ql3_test_reset()")
+        connection.execute("TRUNCATE jobs")
         yield connection

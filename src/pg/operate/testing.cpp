@@ -42,8 +42,13 @@ constinit statement delete_records{R"sql(
 
 // Triggers guard these tables.
 constinit statement delete_audit_log{"DELETE FROM ql3.audit_events; DELETE FROM ql3.dispatch_confirmations"};
-constinit statement delete_ledger{
-    "DELETE FROM ql3_ledger.run_events; DELETE FROM ql3_ledger.run_attempts; DELETE FROM ql3_ledger.runs"};
+constinit statement end_runs{R"sql(
+  UPDATE ql3_ledger.run_attempts SET status = 'lost', ended_at = now() WHERE ended_at IS NULL;
+  UPDATE ql3_ledger.runs SET status = 'lost', ended_at = now() WHERE ended_at IS NULL
+)sql"};
+
+// With triggers enabled, so that the application's foreign keys are enforced. Attempts and events go with their runs.
+constinit statement delete_ended_runs{"DELETE FROM ql3_ledger.runs"};
 
 constinit statement select_guarded{R"sql(
   SELECT EXISTS (SELECT FROM ql3.audit_events) OR EXISTS (SELECT FROM ql3.dispatch_confirmations),
@@ -86,6 +91,21 @@ constinit statement erase_outcome{R"sql(
 // Generations are odd.
 constinit statement renew_generations{"UPDATE ql3.recovery_sources SET generation = generation + 2"};
 
+constinit statement select_overrides{R"sql(
+  SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
+   WHERE setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+     AND setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)) AND setting ILIKE 'ql3.testing=%'
+)sql"};
+
+// Before the library is loaded, the server accepts "off" for a database. It hides the server's value from ql3 doctor,
+// but only lasts until a reload, so it must protect the database in another way.
+void require_no_override(const char* what) {
+  if (select_overrides.run(params()).size() == 0) return;
+  throw error(sqlstate::insufficient_privilege,
+              (message_text<128>() << what << "() is disabled, because this database or role sets ql3.testing").view(),
+              "If this is a test database, remove that setting. Only the server's configuration can turn it on.");
+}
+
 // After an error, the rollback restores the setting.
 template <class Body>
 void with_setting(const char* name, const char* value, Body body) {
@@ -123,6 +143,7 @@ Datum in_test_database(const char* what, Body body) {
   bool const commits_alone = is_first_of_its_transaction();
   in_session([&] {
     granted_kinds(runtime).require_every();
+    require_no_override(what);
     if (!commits_alone)
       throw error(sqlstate::active_sql_transaction,
                   (message_text<128>() << what << "() cannot run inside a transaction block").view(),
@@ -145,8 +166,9 @@ void delete_guarded_records() {
   if (!has_audit_log && !has_ledger) return;
   with_setting("session_replication_role", "replica", [&] {
     delete_audit_log.write(params());
-    if (has_ledger) delete_ledger.write(params());
+    if (has_ledger) end_runs.write(params());
   });
+  if (has_ledger) delete_ended_runs.write(params());
 }
 
 Datum test_reset(FunctionCallInfo) {

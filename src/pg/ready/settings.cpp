@@ -72,12 +72,25 @@ bool is_read_only_observer(const setting_check& each) {
 // Servers for tests often run without these, as under pg_virtualenv. Their records need not survive a crash.
 bool is_usual_in_tests(const setting_check& each) { return each.name == "fsync" || each.name == "full_page_writes"; }
 
+// Once the database is no test database, dispatch refuses to run without these.
+std::string_view steps_before_end_of_testing() {
+  long_text steps;
+  for (const setting_check& each : checks) {
+    if (is_usual_in_tests(each) && !is_fine(each, call([&] { return GetConfigOption(each.setting, false, false); })))
+      steps << "Dispatch will need " << std::string_view(each.setting) << " first. "
+            << setting_remedy(each.setting, each.advised, each.whom) << " ";
+  }
+  if (!steps.empty()) steps << "Next, turn off ql3.testing. ";
+  return steps.view();
+}
+
 std::string_view remedy_for(const setting_check& each) {
   // With "on", commits that wait for nothing today would wait for standbys that may be gone.
   bool const would_wait = each.name == "synchronous_commit" &&
                           *call([] { return GetConfigOption("synchronous_standby_names", false, false); }) != '\0';
   long_text remedy;
-  if (each.name == "testing") remedy << "Keep it only on a server without production data. ";
+  if (each.name == "testing")
+    remedy << "Keep it only on a server without production data. " << steps_before_end_of_testing();
   remedy << setting_remedy(each.setting, would_wait ? "local" : each.advised, each.whom);
   if (is_usual_in_tests(each)) remedy << " For a server that only runs tests, see docs/5-extend/testing.md instead.";
   return remedy.view();
