@@ -20,7 +20,8 @@ constexpr double departed_taker_seconds = 600;
 constexpr const char* name_fix = "start it with ql3 run, and put QL3_WORKER in its name";
 constexpr const char* same_login_fix = "set QL3_DSN to the worker's URL";
 constexpr const char* pooler_fix =
-    "set application_name_add_host = 1 in PgBouncer, or connect the worker without the pooler";
+    "set application_name_add_host = 1 in PgBouncer and restart the worker, or connect it without "
+    "the pooler";
 
 std::string wrap_fix(const Fleet& fleet) {
   return fmt::format("start it with ql3 run --presume-dead 60s{} -- COMMAND",

@@ -11,8 +11,8 @@ DECLARE
                                   WHERE (schemaname, tablename) = ('ql3', 'dispatch_lineage'));
 BEGIN
   IF publications IS NOT NULL THEN
-    RAISE WARNING 'this update adds a column to ql3.dispatch_lineage, which is in the publication %', publications
-      USING HINT = 'Update the extension on each subscriber now, unless you have already. '
+    RAISE WARNING 'version 1.11.0 adds a column to ql3.dispatch_lineage, which is in the publication %', publications
+      USING HINT = 'Create or update the extension on each subscriber now, unless you have already. '
                    'A subscriber stops at the next change of that table, and resumes once it is updated.';
   END IF;
 END $$;
