@@ -23,6 +23,7 @@ DECLARE
   keeper constant regprocedure := format('%I.ql3_home_replicated()', ql3_given.home());
   former constant name[] := substring(obj_description(keeper, 'pg_proc') FROM '^ql3 readers (.*)');
   readers name[];
+  qualified_names name[];
   reader record;
   sequence record;
 BEGIN
@@ -45,7 +46,8 @@ BEGIN
                      AND has_schema_privilege(r.name, relnamespace, 'USAGE')
                      AND (NOT relrowsecurity OR r.bypasses OR policies.show_all)) IS NOT TRUE))
   -- A grant keeps its role from being dropped, so none goes to a role that inherits the access.
-  SELECT coalesce(array_agg(q.name ORDER BY q.name), '{}') INTO readers
+  SELECT coalesce(array_agg(q.name ORDER BY q.name), '{}'), ARRAY(SELECT name FROM qualified)
+    INTO readers, qualified_names
     FROM qualified AS q
    WHERE q.name NOT IN ('pg_read_all_data', current_user)
      AND (q.oid = 0 OR NOT EXISTS (SELECT FROM qualified WHERE oid = 0)
@@ -53,6 +55,7 @@ BEGIN
                        AND NOT EXISTS (
                              SELECT FROM pg_auth_members AS m JOIN qualified AS parent ON parent.oid = m.roleid
                               WHERE m.member = q.oid AND pg_has_role(m.member, m.roleid, 'USAGE')));
+  PERFORM set_config('ql3_preset.qualified', qualified_names::text, true);  -- for reopen.sql
 
   FOR reader IN
     SELECT name FROM unnest(former) AS name
