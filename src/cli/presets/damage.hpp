@@ -28,7 +28,8 @@ struct LostGrants {
   std::string locked_out;  // a login whose workers are unprotected, if there is one
 };
 
-// For a copy that was made without privileges. Attaching again sets them.
+// For a copy that was made without privileges, or after their revocation. Attaching again sets
+// them.
 std::optional<LostGrants> find_lost_grants(Connection& connection, const Queue& queue);
 
 }  // namespace ql3::cli::presets
