@@ -1,6 +1,7 @@
 #include "cli/findings/dispatch_refusals.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
@@ -29,6 +30,22 @@ SELECT source IN ('user', 'database user', 'client', 'session')
            AND pg_catalog.has_function_privilege(nullif(setrole, 0::oid), f.oid, 'EXECUTE'))
   FROM pg_catalog.pg_settings WHERE name = $1::text)";
 
+constexpr const char* refused_callers_query =
+#include "cli/findings/sql/refused_callers.sql.inc"
+    ;
+
+// A setting that an application can have on purpose, so that its logins differ.
+struct CallerSetting {
+  const char* name;
+  const char* refused_values;  // a regular expression
+  bool warns_of_some;          // otherwise such a login is usually a person's or a tool's
+};
+
+constexpr std::array<CallerSetting, 3> caller_settings = {
+    {{"default_transaction_isolation", "^(serializable|repeatable)", true},
+     {"default_transaction_read_only", "^(on|t|y|1)", false},
+     {"session_replication_role", "^(replica|local)", false}}};
+
 // Whether the session's role has the profile runtime for dispatch. ql3_kinds() raises an error for
 // a role without that profile.
 bool may_dispatch(Connection& control) {
@@ -39,6 +56,30 @@ bool may_dispatch(Connection& control) {
       "SELECT EXISTS (SELECT FROM ql3.ql3_kinds() WHERE kind = 'dispatch')";
   return oncall::fetch(control, has_profile).at(0).flag(0) &&
          oncall::fetch(control, has_kind).at(0).flag(0);
+}
+
+// ql3_ready() sees only this session, whose login need not be the one that dispatches.
+std::optional<Finding> refused_callers_finding(Connection& control, const CallerSetting& setting,
+                                               bool is_caller) {
+  const oncall::Row callers =
+      oncall::fetch(control, refused_callers_query,
+                    {setting.name, setting.refused_values, is_caller ? "true" : "false"})
+          .at(0);
+  const bool has_other_caller = callers.flag("has_other_caller");
+  if (!callers.has("roles") || (has_other_caller && !setting.warns_of_some)) return std::nullopt;
+  const std::string roles = callers.text("roles");
+  Finding finding =
+      (has_other_caller ? warning : failure)(
+          "dispatch_refused",
+          fmt::format("the sessions of {} start with an unsupported value of {}", roles,
+                      setting.name),
+          fmt::format("run ql3 ready as the role that dispatches ({}), which prints the remedy for "
+                      "that role",
+                      roles))
+          .of("dispatch");
+  finding.title = has_other_caller ? "ql3 dispatch refuses the actions of some roles"
+                                   : "ql3 dispatch refuses every action";
+  return finding;
 }
 
 std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& check) {
@@ -68,9 +109,16 @@ std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& ch
 std::vector<Finding> examine_dispatch_refusals(Connection& control) {
   std::vector<Finding> found;
   try {
-    const std::vector<ReadyCheck> checks = obstacles_to(control, "dispatch", "dispatch_halt");
+    std::vector<ReadyCheck> checks = obstacles_to(control, "dispatch", "dispatch_halt");
     // A standby has its own settings, and no caller uses it.
     if (std::ranges::count(checks, "primary", &ReadyCheck::name) > 0) return {};
+    const bool is_caller = may_dispatch(control);
+    for (const CallerSetting& setting : caller_settings) {
+      const std::optional<Finding> finding = refused_callers_finding(control, setting, is_caller);
+      if (!finding) continue;
+      found.push_back(*finding);
+      std::erase_if(checks, [&](const ReadyCheck& each) { return each.name == setting.name; });
+    }
     for (const ReadyCheck& check : checks) {
       if (const auto finding = refusal_finding(control, check)) found.push_back(*finding);
     }

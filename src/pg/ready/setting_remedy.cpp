@@ -2,6 +2,7 @@
 
 #include "pg/server/long_text.hpp"
 #include "pg/server/statement.hpp"
+#include "pg/session/granted_kinds.hpp"
 #include "pg/session/separate_role.hpp"
 
 namespace ql3::pg {
@@ -32,7 +33,10 @@ std::string_view setting_remedy(std::string_view setting, std::string_view value
     remedy << (source == "client" ? "The connection's options set it, as PGOPTIONS does." : "This session has set it.")
            << " Call ql3 on a connection that does not set " << setting << ".";
   } else if (whom == changed_for::callers_only) {
-    return separate_role_remedy(setting, value);
+    // A member of another role could not call ql3, or would get far more than that needs.
+    if (granted_kinds(runtime).any() && !call([] { return superuser(); })) return separate_role_remedy(setting, value);
+    remedy << "Run ql3 ready as the role that claims jobs or dispatches, which has the profile runtime. It prints the "
+              "remedy for that role.";
   } else if (source == "command line") {
     remedy << "The server's command line sets it. Change it there to -c " << setting << "=" << value
            << ", and restart the server.";
