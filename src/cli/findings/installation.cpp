@@ -10,6 +10,7 @@
 
 #include "cli/queue_db/lost_options.hpp"
 #include "cli/queue_db/registration.hpp"
+#include "cli/findings/exposed_jobs.hpp"
 #include "cli/findings/statements.hpp"
 #include "cli/presets/placement.hpp"
 #include "cli/presets/quoting.hpp"
@@ -63,6 +64,20 @@ SELECT nspname, pg_get_userbyid(nspowner) FROM pg_namespace
  WHERE NOT EXISTS (SELECT FROM aclexplode(nspacl)
                     WHERE privilege_type = 'CREATE' AND grantee <> nspowner))";
 
+// A requeue turns row_security off, so that no policy can hide a job from it. The application's
+// trigger expects its policies to apply.
+Finding trigger_policy_finding(const nlohmann::json& row) {
+  return warning(
+      "trigger_row_security",
+      fmt::format(R"(trigger "{}" may fail every requeue: it uses table {}.{}, whose policies )"
+                  "raise an error there, because a requeue runs with row_security = off",
+                  inspect::text_of(row, "trigger"), inspect::text_of(row, "schema"),
+                  inspect::text_of(row, "object")),
+      fmt::format("keep the policies, and let them apply in the trigger; add this to the "
+                  "function's migration, and run it: ALTER FUNCTION {} SET row_security = on;",
+                  inspect::text_of(row, "function")));
+}
+
 void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& queue,
                           std::vector<Finding>& found) {
   // These schemas were on the path in earlier releases, and stay there.
@@ -73,6 +88,10 @@ void add_blocked_triggers(inspect::QueueReader& reader, const presets::Queue& qu
       {"searched", presets::sql_literal(array_parameter(searched))},
       {"trusts_session", fmt::to_string(!presets::has_own_search_path(reader.connection()))}};
   for (const nlohmann::json& row : reader.rows(queue, blocked_triggers_query, values)) {
+    if (!row.at("function").is_null()) {
+      found.push_back(trigger_policy_finding(row));
+      continue;
+    }
     const bool is_shared = row.at("is_shared") == true;
     found.push_back(warning(
         "trigger_path",
@@ -118,7 +137,8 @@ void add_unrecorded_jobs(inspect::QueueReader& reader, const presets::Queue& que
 }
 
 Finding lost_grants_finding(const std::string& kind, const presets::LostGrants& lost) {
-  const std::string text = "ql3's objects have lost their privileges, as in a dump with --no-acl";
+  const std::string text =
+      "ql3's objects lack their privileges, as after a revocation or a dump with --no-acl";
   const std::string fix = "run " + setup_command(kind);
   if (lost.locked_out.empty()) return warning("grants_lost", text, fix).of(kind);
   return failure("grants_lost",
@@ -219,10 +239,15 @@ std::vector<Finding> examine_schemas(inspect::QueueReader& reader) {
                   presets::own_schema_of(queue.settings.kind));
   }
   std::set<std::string> seen;
-  for (const watch::SourceName& source : watch::registered_sources(reader.connection())) {
+  const std::vector<watch::SourceName> sources = watch::registered_sources(reader.connection());
+  for (const watch::SourceName& source : sources) {
     if (seen.insert(source.schema).second) schemas.check(source.schema, source.owner, {});
   }
   std::vector<Finding> found = schemas.findings();
+  const inspect::QueueSnapshot queues = reader.queues();
+  if (auto exposed =
+          find_exposed_jobs(reader.connection(), {queues.begin(), queues.end()}, sources))
+    found.push_back(std::move(*exposed));
   for (const watch::UnnamedTrace& trace : watch::find_unnamed_traces(reader.connection())) {
     // A library's queue has a finding of its own.
     if (std::ranges::count(reader.queues(), trace.schema, &presets::Queue::schema) > 0) continue;

@@ -18,7 +18,7 @@ std::vector<Finding> examine_installation(inspect::QueueReader& reader,
                                           const presets::Queue& queue);
 
 // Whether another login can create objects beside ql3's, and so gain their owner's privileges.
-// Also the schemas that have lost the setup of a queue.
+// Also the grants that expose other tenants' jobs, and the schemas that have lost a queue's setup.
 std::vector<Finding> examine_schemas(inspect::QueueReader& reader);
 
 // The queues that were set up in the original of this copy, and whose options it lacks.

@@ -4,7 +4,9 @@
 
 extern "C" {
 #include "nodes/nodeFuncs.h"
+#include "utils/acl.h"
 #include "utils/plancache.h"
+#include "utils/syscache.h"
 }
 
 namespace ql3::pg {
@@ -40,9 +42,43 @@ const char* quoted_name_in(std::string_view schema, std::string_view name) {
   return quote_qualified_identifier(pnstrdup(schema.data(), schema.size()), pnstrdup(name.data(), name.size()));
 }
 
-bool is_view_source(const source& from) {
+Oid relation_of(const source& from) {
   Oid const schema = get_namespace_oid(pnstrdup(from.schema.data(), from.schema.size()), true);
-  return get_rel_relkind(get_relname_relid(pnstrdup(from.name.data(), from.name.size()), schema)) == RELKIND_VIEW;
+  return get_relname_relid(pnstrdup(from.name.data(), from.name.size()), schema);
+}
+
+// Adds the grantees of the access list in a column of a catalog row, and releases that row.
+List* add_grantees(List* roles, SysCacheIdentifier cache, HeapTuple row, AttrNumber column) {
+  if (row == nullptr) return roles;
+  bool is_null = false;
+  Datum const stored = SysCacheGetAttr(cache, row, column, &is_null);
+  if (!is_null) {
+    Acl* const list = DatumGetAclP(stored);
+    for (int at = 0; at < ACL_NUM(list); ++at) roles = list_append_unique_oid(roles, ACL_DAT(list)[at].ai_grantee);
+  }
+  ReleaseSysCache(row);
+  return roles;
+}
+
+// The roles other than its owner that have a privilege on the view or on a column, as a list for SQL.
+const char* grantees_of(Oid view) {
+  HeapTuple row = SearchSysCache1(RELOID, ObjectIdGetDatum(view));
+  if (row == nullptr) return "";
+  const auto* const form = reinterpret_cast<Form_pg_class>(GETSTRUCT(row));
+  Oid const owner = form->relowner;
+  int const columns = form->relnatts;
+  List* roles = add_grantees(NIL, RELOID, row, Anum_pg_class_relacl);
+  for (int column = 1; column <= columns; ++column)
+    roles =
+        add_grantees(roles, ATTNUM, SearchSysCacheAttNum(view, static_cast<int16>(column)), Anum_pg_attribute_attacl);
+  const char* names = "";
+  for (int at = 0; at < list_length(roles); ++at) {
+    Oid const role = list_nth_oid(roles, at);
+    if (role == owner) continue;
+    names = psprintf("%s%s%s", names, *names == '\0' ? "" : ", ",
+                     role == ACL_ID_PUBLIC ? "PUBLIC" : quote_identifier(GetUserNameFromId(role, false)));
+  }
+  return names;
 }
 
 }  // namespace
@@ -71,7 +107,8 @@ const char* row_security_advice(const source& from, const char* table_schema, co
         "role %s, run: ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; That role then sees the rows of every tenant. The "
         "statement locks the table until its open transactions have ended.",
         quote_identifier(pnstrdup(from.owner.data(), from.owner.size())), table);
-  if (!is_view_source(from))
+  Oid const relation = relation_of(from);
+  if (get_rel_relkind(relation) != RELKIND_VIEW)
     return "Attach a view of the table instead, which only ql3 uses. That view can have an owner that bypasses row "
            "security.";
   const char* const role =
@@ -83,12 +120,16 @@ const char* row_security_advice(const source& from, const char* table_schema, co
   const char* const view_schema = quote_identifier(pnstrdup(from.schema.data(), from.schema.size()));
   const char* const schemas =
       from.schema == table_schema ? view_schema : psprintf("%s, %s", quote_identifier(table_schema), view_schema);
+  const char* const view = quoted_name_in(from.schema, from.name);
+  const char* const users = grantees_of(relation);
+  const char* const revocation = *users == '\0' ? "" : psprintf(" REVOKE ALL ON %s FROM %s CASCADE;", view, users);
   return psprintf(
-      "If only ql3 uses the view, give it an owner that bypasses row security. As a superuser, run: "
+      "If only ql3 uses the view, give it an owner that bypasses row security. As a superuser, run:%6$s "
       "CREATE ROLE %1$s NOLOGIN BYPASSRLS; GRANT USAGE ON SCHEMA %2$s TO %1$s; GRANT SELECT, UPDATE ON %3$s TO %1$s; "
       "ALTER VIEW %4$s OWNER TO %1$s;%5$s Grant that role whatever else the source uses, and attach the source again. "
-      "Any role that may read the view then sees the jobs of every tenant.",
-      role, schemas, table, quoted_name_in(from.schema, from.name), transition);
+      "Any role that may read the view then sees the jobs of every tenant.%7$s",
+      role, schemas, table, view, transition, revocation,
+      *users == '\0' ? "" : psprintf(" The first statement therefore takes the view away from %s.", users));
 }
 
 }  // namespace ql3::pg
