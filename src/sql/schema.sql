@@ -1,5 +1,5 @@
 -- The whole schema of ql3 and ql3_ledger, for reading. "make contract" generates it; do not edit or run it.
--- Scripts: 89480efd937c6e0d
+-- Scripts: 22c3e11924aa19d8
 
 CREATE SCHEMA ql3;
 
@@ -556,6 +556,7 @@ CREATE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT obj
     FROM unnest('{observer,operator,backup}'::text[]) AS p
     JOIN pg_class AS c ON c.relnamespace = 'ql3'::regnamespace
                       AND CASE p WHEN 'backup' THEN c.oid = ANY ((SELECT extconfig FROM pg_extension WHERE extname = 'ql3')::oid[])
+                                                    OR (c.relkind, c.relpersistence) = ('r', 'p')
                                  ELSE c.relkind = 'v' AND 'security_barrier=true' = ANY (c.reloptions) END
   $$;
 

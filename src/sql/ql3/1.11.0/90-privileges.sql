@@ -1,6 +1,6 @@
 
 -- The privileges of each profile. A function name stands for all of its overloads. Observers and operators can read
--- every security barrier view, and the backup profile can read what pg_dump dumps.
+-- every security barrier view, and the backup profile can read what pg_dump dumps or a subscription copies.
 CREATE OR REPLACE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege text, OUT object text, OUT id oid)
   RETURNS SETOF record LANGUAGE sql STABLE PARALLEL UNSAFE COST 1000 ROWS 100 SET search_path = pg_catalog, pg_temp
   AS $rights$
@@ -30,6 +30,7 @@ CREATE OR REPLACE FUNCTION ql3.profile_rights(OUT profile text, OUT privilege te
     FROM unnest('{observer,operator,backup}'::text[]) AS p
     JOIN pg_class AS c ON c.relnamespace = 'ql3'::regnamespace
                       AND CASE p WHEN 'backup' THEN c.oid = ANY ((SELECT extconfig FROM pg_extension WHERE extname = 'ql3')::oid[])
+                                                    OR (c.relkind, c.relpersistence) = ('r', 'p')
                                  ELSE c.relkind = 'v' AND 'security_barrier=true' = ANY (c.reloptions) END
   $rights$;
 
