@@ -14,8 +14,9 @@ BEGIN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('publication %I would include ql3''s tables', publication),
       DETAIL = 'A subscriber that lacks these tables stops replicating.',
-      HINT = 'Run the same command on each subscriber first (ql3 attach with --install-only). '
-             'Then repeat it here with --allow-published, and run on each subscriber: '
+      HINT = 'Run ql3 setup with the same options on each subscriber first, with --outbox for any --on-recovery. '
+             'If the queue uses the extension, run ql3 attach with --install-only there instead. '
+             'Then repeat the command here with --allow-published, and run on each subscriber: '
              'ALTER SUBSCRIPTION name REFRESH PUBLICATION;';
   END IF;
 END $$;

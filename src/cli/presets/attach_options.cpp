@@ -167,9 +167,13 @@ CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   app.add_flag_callback(
          "--fence", [&into] { into.has_fence = true; }, "undo an earlier --no-fence")
       ->excludes(no_fence);
-  app.add_flag_callback(
+  CLI::Option* const no_outbox = app.add_flag_callback(
       "--no-outbox", [&into] { into.has_outbox = false; },
       "remove the outbox of --on-recovery, with its undelivered events");
+  app.add_flag_callback(
+         "--outbox", [&into] { into.has_outbox = true; },
+         "create that outbox without a watcher, as a logical subscriber needs")
+      ->excludes(no_outbox);
   return name;
 }
 

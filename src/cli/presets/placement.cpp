@@ -5,6 +5,7 @@
 #include "cli/presets/inspection.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/script.hpp"
+#include "cli/presets/template.hpp"
 
 namespace ql3::cli::presets {
 
@@ -12,7 +13,7 @@ namespace {
 
 constexpr auto placement_limit = std::chrono::seconds(30);
 
-// The last column follows the trust rule of "ql3 run" in release 1.1.0.
+// The third column follows the trust rule of "ql3 run" in release 1.1.0.
 constexpr const char* placement_query = R"(
 SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT has_database_privilege(t.relowner, current_catalog, 'CREATE')
@@ -25,7 +26,9 @@ SELECT has_database_privilege(t.relowner, current_catalog, 'CREATE')
                                      WHERE datname = current_catalog), 'MEMBER')
        AND EXISTS (SELECT FROM aclexplode(t.relacl) AS a
                     WHERE a.privilege_type = 'UPDATE'
-                      AND (a.grantee = 0 OR NOT pg_has_role(a.grantee, t.relowner, 'MEMBER')))
+                      AND (a.grantee = 0 OR NOT pg_has_role(a.grantee, t.relowner, 'MEMBER'))),
+       (SELECT bool_or(oid IN (@replicated@)) FROM pg_class
+         WHERE relnamespace = n.oid AND relname = ANY (@home_names@)) IS TRUE
   FROM pg_class AS t JOIN pg_namespace AS n ON n.oid = t.relnamespace
  WHERE n.nspname = @schema_name@ AND t.relname = '@table_name@')";
 
@@ -62,7 +65,9 @@ std::string choose_home(Connection& connection, Queue& queue) {
   const bool was_placed = queue.installed_revision >= first_revision_with_home;
   if (was_placed && !queue.settings.own_schema) return {};
   queue.settings.own_schema = true;
-  const Result facts = connection.query_script(render(queue, placement_query), placement_limit);
+  const std::string query =
+      fill_script(placement_query, {{"replicated", common_template("replicated")}});
+  const Result facts = connection.query_script(render(queue, query), placement_limit);
   if (facts.rows() == 0) return {};
   std::string reason;
   // With --schema, or by the search path, "ql3 run" of release 1.1.0 finds a lease table only in
@@ -73,6 +78,8 @@ std::string choose_home(Connection& connection, Queue& queue) {
     reason = "wrappers of ql3 1.1.0 have used the leases there, and may not find them elsewhere";
   } else if (!was_placed && queue.installed_revision != 0 && facts.boolean(0, 2)) {
     reason = "wrappers of ql3 1.1.0 that connect as another role would not trust a new schema";
+  } else if (!was_placed && facts.boolean(0, 3)) {
+    reason = "they are replicated";
   }
   queue.settings.own_schema = reason.empty();
   return reason;

@@ -104,8 +104,7 @@ std::string installation_comment(const Queue& queue) {
                            {"max_deaths", nullptr},
                            {"on_death", settings.fail_on_death ? "fail" : "retry"},
                            {"trust_pooler", settings.trust_pooler},
-                           {"own_schema", settings.own_schema},
-                           {"allow_published", settings.allow_published}};
+                           {"own_schema", settings.own_schema}};
   if (settings.max_deaths) stored["max_deaths"] = *settings.max_deaths;
   if (settings.max_runtime.count() != 0) stored["max_runtime_ms"] = settings.max_runtime.count();
   if (settings.restart_stalled.count() != 0) {

@@ -46,6 +46,7 @@ constexpr ReservedName reserved_names[] = {
     {"ql3_given.former_owner()", "@former_owner@"},
     {"ql3_given.installed_revision()", "@installed_revision@"},
     {"ql3_given.home_changes()", "@home_changes@"},
+    {"ql3_given.adds_tables()", "@adds_tables@"},
     // What the checks compare with, and what they advise
     {"ql3_given.settings()", "@settings@"},
     {"ql3_given.scripts_hash()", "'@templates@'"},

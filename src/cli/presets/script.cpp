@@ -259,7 +259,10 @@ std::string application_notes(const Queue& queue, bool with_probes) {
 
 std::string check_script(const Queue& queue, RunAs run_as, bool adds_tables) {
   std::string body = queue.preset.check;
-  if (adds_tables && !queue.settings.allow_published) body += common_template("publications");
+  body += fill_script(common_template("leaving-tables"),
+                      {{"adds_tables", adds_tables ? "true" : "false"}});
+  body += common_template("replicated-moves") + common_template("subscriptions");
+  if (adds_tables && !queue.allow_published) body += common_template("publications");
   return render(queue, fmt::format("{}SET LOCAL lock_timeout = '3s';\n{}COMMIT;\n", script_start,
                                    as_table_owner(run_as, body)));
 }

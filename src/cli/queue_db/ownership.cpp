@@ -83,9 +83,10 @@ std::optional<OwnerChange> find_owner_change(Connection& connection, const prese
 }
 
 std::string transfer_script(Connection& connection, const OwnerChange& change,
-                            std::span<const presets::Queue> queues) {
+                            std::span<const presets::Queue> queues, bool allow_published) {
   ScriptValues values = {{"former_name", presets::sql_literal(change.former)},
-                         {"heir_name", presets::sql_literal(change.heir)}};
+                         {"heir_name", presets::sql_literal(change.heir)},
+                         {"allow_published", allow_published ? "true" : "false"}};
   std::string script = fill_script(transfer_start, values);
   std::vector<std::string> kinds;
   for (presets::Queue queue : queues) {

@@ -28,6 +28,6 @@ std::optional<OwnerChange> find_owner_change(Connection& connection, const prese
 
 // One transaction, for each of `queues` that has had the same change.
 std::string transfer_script(Connection& connection, const OwnerChange& change,
-                            std::span<const presets::Queue> queues);
+                            std::span<const presets::Queue> queues, bool allow_published);
 
 }  // namespace ql3::cli::watch

@@ -112,8 +112,9 @@ struct SharedPlace {
 };
 
 // The objects belong to the view's owner, so that they outlive a login that is only its member.
-// An owner that cannot create a schema keeps them in the queue's.
-SharedPlace place_of(Connection& queue, SourceName source, std::span<const SourceName> registered) {
+// An owner that cannot create a schema keeps them in the queue's. Replicated tables stay there too.
+SharedPlace place_of(Connection& queue, SourceName source, std::span<const SourceName> registered,
+                     bool must_move) {
   for (const SourceName& known : registered) {
     if (known.kind != source.kind || known.schema.empty()) continue;
     source.schema = known.schema;
@@ -124,7 +125,11 @@ SharedPlace place_of(Connection& queue, SourceName source, std::span<const Sourc
       SELECT schema, CASE WHEN starts_with(schema, 'ql3_watch_') THEN schema
                           WHEN coalesce(pg_get_userbyid(n.nspowner) = owner,
                                         has_database_privilege(owner, current_database(), 'CREATE'))
-                          THEN separate ELSE schema END, owner
+                          THEN separate ELSE schema END, owner,
+             (SELECT bool_or(c.oid IN ({3}))
+                FROM pg_class AS c JOIN pg_namespace AS place ON place.oid = c.relnamespace
+               WHERE place.nspname = schema AND c.relname ~ '^ql3_watch_'
+                 AND pg_get_userbyid(c.relowner) = owner) IS TRUE
         FROM (SELECT ({0})[1]) AS queue (schema)
        CROSS JOIN LATERAL (SELECT ('ql3_watch_' || schema)::name::text) AS wanted (separate)
        CROSS JOIN LATERAL (SELECT coalesce(nullif({2}, '')::name, (
@@ -132,14 +137,27 @@ SharedPlace place_of(Connection& queue, SourceName source, std::span<const Sourc
             AND pg_has_role(session_user, viewowner, 'MEMBER')), current_user)) AS role (owner)
         LEFT JOIN pg_namespace AS n ON n.nspname = separate)",
                                       name_parts(source.schema), name_parts(source.view),
-                                      presets::sql_literal(source.owner)));
-  return {std::string(found.text(0, 0)), std::string(found.text(0, 1)),
+                                      presets::sql_literal(source.owner),
+                                      presets::common_template("replicated")));
+  const bool stays = found.boolean(0, 3) && !must_move;
+  return {std::string(found.text(0, 0)), std::string(found.text(0, stays ? 0 : 1)),
           std::string(found.text(0, 2))};
 }
 
 int installed_revision_in(Connection& queue, const std::string& schema) {
   const std::vector<SharedHome> homes = shared_homes(queue, nullptr, schema);
   return homes.empty() ? 0 : homes.front().revision;
+}
+
+// No publication includes the unlogged table.
+bool lacks_published_tables(Connection& queue, const std::string& schema) {
+  constexpr int logged_tables = 6;
+  const Result found = query_pinned(queue, fmt::format(R"(
+      SELECT count(*) FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+       WHERE n.nspname = {} AND c.relkind = 'r'
+         AND c.relname ~ '^ql3_watch_(holds|sources|sightings|presence|history|events)$')",
+                                                       presets::sql_literal(schema)));
+  return found.integer(0, 0) < logged_tables;
 }
 
 // The shared tables describe the jobs of every source in their schema. A table is found by name,
@@ -178,20 +196,23 @@ SELECT FROM set_config('ql3_preset.job_tables', ARRAY(
 
 void remove_shared(Connection& queue, const std::string& home, const std::string& owner,
                    const std::string& kind) {
-  queue.run(registration_start + set_local_role(owner) +
-                fill_script(shared_remove_script, {{"home", home},
-                                                   {"home_name", "(" + name_parts(home) + ")[1]"},
-                                                   {"kind", presets::sql_literal(kind)}}) +
-                "COMMIT",
+  const ScriptValues values = {{"home", home},
+                               {"home_name", "(" + name_parts(home) + ")[1]"},
+                               {"kind", presets::sql_literal(kind)},
+                               {"tables", "dropped_tables"},
+                               {"reject_subscribed", presets::common_template("subscriptions")}};
+  queue.run(registration_start + set_local_role(owner) + fill_script(shared_tables_script, values) +
+                fill_script(shared_remove_script, values) + "COMMIT",
             act_limit);
 }
 
 }  // namespace
 
 std::string registration_script(Connection& queue, const SourceName& source,
-                                std::span<const SourceName> registered) {
+                                std::span<const SourceName> registered,
+                                RegistrationOptions options) {
   require_safe_login(queue, source);
-  const SharedPlace place = place_of(queue, source, registered);
+  const SharedPlace place = place_of(queue, source, registered, options.must_move);
   const int installed = installed_revision_in(queue, place.home);
   const int installed_beside_queue = installed_revision_in(queue, place.schema);
   ScriptValues values = {
@@ -200,6 +221,7 @@ std::string registration_script(Connection& queue, const SourceName& source,
       {"schema", presets::sql_identifier(place.schema)},
       {"schema_name", presets::sql_literal(place.schema)},
       {"prefix", "ql3_watch"},
+      {"reject_replicated", presets::common_template("replicated-moves")},
       {"revision", std::to_string(shared_revision)},
       {"installed_revision", std::to_string(std::max(installed, installed_beside_queue))}};
   std::string script = registration_start + set_local_role(place.owner);
@@ -211,6 +233,9 @@ std::string registration_script(Connection& queue, const SourceName& source,
   if (installed <= shared_revision) {
     const bool is_separate = place.home != place.schema;
     if (is_separate) add(shared_move_script);
+    if (!options.allow_published && lacks_published_tables(queue, place.home)) {
+      add(presets::common_template("publications"));
+    }
     note_tables("old_tables");
     add(shared_objects_script);
     if (is_separate) add(shared_aliases_script);
@@ -240,10 +265,10 @@ COMMIT;
 }
 
 void register_source(Connection& queue, const SourceName& source,
-                     std::span<const SourceName> registered) {
+                     std::span<const SourceName> registered, RegistrationOptions options) {
   // Running watchers lock the shared tables in several orders, so the script can deadlock.
   constexpr int tries_max = 5;
-  const std::string script = registration_script(queue, source, registered);
+  const std::string script = registration_script(queue, source, registered, options);
   for (int tries = 1;; ++tries) {
     try {
       queue.run(script, act_limit);
@@ -255,13 +280,12 @@ void register_source(Connection& queue, const SourceName& source,
 }
 
 bool would_move(Connection& queue, const SourceName& source) {
-  return presets::sql_identifier(place_of(queue, source, {}).home) != source.schema;
+  return presets::sql_identifier(place_of(queue, source, {}, true).home) != source.schema;
 }
 
 std::string publication_of_new_tables(Connection& queue, const SourceName& source) {
-  const SharedPlace place = place_of(queue, source, registered_sources(queue));
-  constexpr int last_revision_with_new_tables = 2;
-  if (installed_revision_in(queue, place.home) >= last_revision_with_new_tables) return {};
+  const SharedPlace place = place_of(queue, source, registered_sources(queue), false);
+  if (!lacks_published_tables(queue, place.home)) return {};
   // Publications of a schema have a catalog only since PostgreSQL 15.
   const Result has_schemas =
       query_pinned(queue, "SELECT to_regclass('pg_publication_namespace') IS NOT NULL");

@@ -43,17 +43,24 @@ struct SourceName {
   bool is_shared() const { return revision >= 2; }
 };
 
+struct RegistrationOptions {
+  bool allow_published = false;
+  // Replicated tables cannot be moved. The script then fails, instead of leaving them in place.
+  bool must_move = false;
+};
+
 // One transaction, which can be repeated. It also upgrades and repairs the shared objects. Throws
 // StoreError if the login is too privileged for the source. `registered` are the present sources.
 std::string registration_script(Connection& queue, const SourceName& source,
-                                std::span<const SourceName> registered);
+                                std::span<const SourceName> registered,
+                                RegistrationOptions options);
 
 // Runs that script.
 void register_source(Connection& queue, const SourceName& source,
-                     std::span<const SourceName> registered);
+                     std::span<const SourceName> registered, RegistrationOptions options);
 
-// Whether that script would move the shared objects of a registered source to a schema of their
-// own.
+// Whether that script, with `must_move`, would move the shared objects of a registered source to a
+// schema of their own.
 bool would_move(Connection& queue, const SourceName& source);
 
 // A publication that would send new shared tables to its subscribers, or an empty string.

@@ -147,7 +147,6 @@ Settings settings_from_json(const nlohmann::json& stored) {
   stored.at("trust_pooler").get_to(settings.trust_pooler);
   settings.has_fence = !stored.value("no_fence", false);
   settings.own_schema = stored.value("own_schema", false);
-  settings.allow_published = stored.value("allow_published", false);
   settings.max_runtime = Milliseconds(stored.value("max_runtime_ms", Milliseconds::rep{0}));
   settings.restart_stalled = Milliseconds(stored.value("restart_stalled_ms", Milliseconds::rep{0}));
   settings.last_attempt_delay =

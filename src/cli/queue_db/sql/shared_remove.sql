@@ -1,19 +1,24 @@
 -- Unregisters a kind. The last one takes the shared objects with it, whichever of them are left.
-DO $$
+DO $remove$
 DECLARE
   name text;
+  deletions text := '';
 BEGIN
   FOREACH name IN ARRAY '{holds,sightings,presence,reports,sources}'::text[] LOOP
     name := format('%I.ql3_watch_%s', @home_name@, name);
     CONTINUE WHEN to_regclass(name) IS NULL;
-    EXECUTE format('LOCK TABLE %1$s; DELETE FROM %1$s WHERE kind = %2$L', name, @kind@);
+    EXECUTE 'LOCK TABLE ' || name;
+    deletions := deletions || format('DELETE FROM %s WHERE kind = %L;', name, @kind@);
   END LOOP;
+  -- The last kind's rows are not deleted first, because a subscriber needs them for its own detach.
   IF to_regclass(format('%I.ql3_watch_sources', @home_name@)) IS NOT NULL THEN
-    IF EXISTS (SELECT FROM @home@.ql3_watch_sources) THEN
+    IF EXISTS (SELECT FROM @home@.ql3_watch_sources WHERE kind <> @kind@) THEN
+      EXECUTE deletions;
       RETURN;
     END IF;
   END IF;
 
+  @reject_subscribed@
   -- The aliases are found by what they refer to, because their schema may have been renamed.
   FOR name IN
     SELECT DISTINCT 'VIEW ' || v.oid::regclass
@@ -41,4 +46,4 @@ BEGIN
       RAISE WARNING 'schema % was kept, because it contains other objects', @home_name@;
     END;
   END IF;
-END $$;
+END $remove$;

@@ -8,6 +8,7 @@ DECLARE
   home record;
   listed text[];
   places oid[];
+  publication constant name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
   new_home name;
   object text;
 BEGIN
@@ -30,6 +31,13 @@ BEGIN
       LOOP
         EXECUTE format('ALTER %s OWNER TO %I', object, heir);
       END LOOP;
+    ELSIF publication IS NOT NULL AND NOT @allow_published@ THEN
+      RAISE object_not_in_prerequisite_state USING
+        MESSAGE = format('publication %I would include the tables that ql3 creates for role %I', publication, heir),
+        DETAIL = 'A subscriber that lacks these tables stops replicating.',
+        HINT = 'On each subscriber, first give the job table the same owner, and take the steps that ql3 doctor prints there. '
+               'Then repeat the steps here, with --allow-published for each ql3 setup. Last, run on each subscriber: '
+               'ALTER SUBSCRIPTION name REFRESH PUBLICATION;';
     ELSE
       new_home := format('ql3_watch_%s_%s', (SELECT min(kind) FROM unnest(listed) AS kind WHERE kind = ANY (kinds)), heir);
       EXECUTE format('CREATE SCHEMA %I AUTHORIZATION %I', new_home, heir);
