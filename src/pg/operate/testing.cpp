@@ -100,7 +100,7 @@ constinit statement select_overrides{R"sql(
 // Before the library is loaded, the server accepts "off" for a database. It hides the server's value from ql3 doctor,
 // but only lasts until a reload, so it must protect the database in another way.
 void require_no_override(const char* what) {
-  if (select_overrides.run(params()).size() == 0) return;
+  if (select_overrides.run(params()).empty()) return;
   throw error(sqlstate::insufficient_privilege,
               (message_text<128>() << what << "() is disabled, because this database or role sets ql3.testing").view(),
               "If this is a test database, remove that setting. Only the server's configuration can turn it on.");

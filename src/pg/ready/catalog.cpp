@@ -22,7 +22,7 @@ constinit statement select_subscriptions{R"sql(
 // A subscription is a difference too, but its remedy is not a new installation.
 bool report_subscriptions(readiness& to, const check& which, std::string_view extension) {
   rows const found = select_subscriptions.run(params().text(extension));
-  if (found.size() == 0) return false;
+  if (found.empty()) return false;
   long_text detail;
   long_text remedy;
   detail << "this database is a logical subscriber: " << found.text(0, 1) << " can overwrite the tables of "
