@@ -3,7 +3,7 @@
 DO $$
 BEGIN
   PERFORM set_config('ql3_preset.moved_tables', coalesce(array_agg(oid) FILTER (WHERE ql3_given.adds_tables()), '{}')::text, true),
-          set_config('ql3_preset.dropped_tables', coalesce(array_agg(oid), '{}')::text, true)
+          set_config('ql3_preset.dropped_tables', coalesce(array_agg(oid) FILTER (WHERE NOT ql3_given.adds_tables()), '{}')::text, true)
      FROM ql3_inline.objects AS own
     WHERE type = 'TABLE' AND (place <> ql3_given.home() OR name = ANY (ql3_given.retired_names()));
 END $$;

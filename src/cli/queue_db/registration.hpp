@@ -45,7 +45,7 @@ struct SourceName {
 
 struct RegistrationOptions {
   bool allow_published = false;
-  // Replicated tables cannot be moved. The script then fails, instead of leaving them in place.
+  // Replicated tables are moved only on request, because all their writers must be stopped.
   bool must_move = false;
 };
 
