@@ -4,8 +4,9 @@ DO $$
 DECLARE
   filled record;
 BEGIN
+  -- In PostgreSQL 13, only a superuser may read pg_subscription.oid.
   SELECT r.srrelid::regclass AS name, s.subname INTO filled
-    FROM pg_subscription_rel AS r JOIN pg_subscription AS s ON s.oid = r.srsubid
+    FROM pg_subscription_rel AS r JOIN pg_stat_subscription AS s ON s.subid = r.srsubid
    WHERE r.srrelid = ANY (current_setting('ql3_preset.dropped_tables')::oid[])
    ORDER BY s.subname, r.srrelid LIMIT 1;
   IF FOUND THEN

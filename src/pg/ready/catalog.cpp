@@ -11,10 +11,12 @@ namespace {
 
 constexpr int shown_max = 12;  // differences that a detail spells out
 
+// In PostgreSQL 13, only a superuser may read pg_subscription.oid.
 constinit statement select_subscriptions{R"sql(
   SELECT string_agg(DISTINCT quote_ident(s.subname), ', '),
          string_agg(DISTINCT format('DROP SUBSCRIPTION %I;', s.subname), ' ')
-    FROM pg_subscription AS s JOIN pg_subscription_rel AS r ON r.srsubid = s.oid JOIN pg_class AS c ON c.oid = r.srrelid
+    FROM pg_stat_subscription AS s JOIN pg_subscription_rel AS r ON r.srsubid = s.subid
+    JOIN pg_class AS c ON c.oid = r.srrelid
    WHERE c.relnamespace::regnamespace::text = $1 HAVING count(*) > 0
 )sql",
                                          TEXTOID};
