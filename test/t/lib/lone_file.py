@@ -32,7 +32,8 @@ def lone_command():
     shutil.copytree(Path(PROGRAM).resolve().parents[1] / "share/ql3/queues", home / "share/ql3/queues")
     home.chmod(0o555)
     user = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.geteuid() == 0 else []
-    unset = [f"-u{name}" for name in os.environ if name.startswith(("PG", "XDG_", "QL3_"))]
+    # The lock limit of test/tools/limits.sh stays, so that a busy machine fails no setup.
+    unset = [f"-u{name}" for name in os.environ if name.startswith(("PG", "XDG_", "QL3_")) and name != "QL3_LOCK_LIMIT"]
     return [*user, "env", *unset, f"HOME={home}", f"TMPDIR={home}", f"QL3_POSTGRES_BIN={home}/none", str(home / "bin/ql3")]
 
 
