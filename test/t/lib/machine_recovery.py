@@ -204,6 +204,9 @@ class Recovery:
                       verdict["disposition"], ("resolved", "available", "manual"))}[verdict["result"]]
         if "changed_column" in (verdict["evidence"] or ""):  # repeated discards delay the next check
             wanted = ("available", "retry")
+        # Before an attempt's check_at, only a success is recorded. Any other verdict is stale, and the attempt waits.
+        if key[0] == "dispatch" and (verdict["disposition"], verdict["result"]) == ("retry", "stale") and verdict["verdict"] != "succeeded":
+            wanted = ("retry",)
         if new["state"] not in wanted:
             self.blame("as_told", f"{key}: {verdict['disposition']}, {verdict['result']}, and is {new['state']}")
         self.of_its_incident(key, old, verdict, clock)
