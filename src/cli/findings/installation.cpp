@@ -211,7 +211,7 @@ class OpenSchemas {
 
 std::vector<Finding> examine_job_table(inspect::QueueReader& reader, const presets::Queue& queue) {
   std::vector<Finding> found;
-  if (queue.installed_revision != queue.preset.revision) return found;
+  if (!queue.has_known_objects()) return found;
   add_blocked_triggers(reader, queue, found);
   if (queue.settings.table && queue.preset.form == presets::Form::column) {
     add_missing_index(reader, queue, queue.settings.table->options.running, found);

@@ -67,7 +67,7 @@ std::optional<Finding> examine_statement(inspect::QueueReader& reader, const pre
 
 std::vector<Finding> examine_statements(inspect::QueueReader& reader, const presets::Queue& queue) {
   std::vector<Finding> found = examine_table_options(reader, queue);
-  if (queue.installed_revision != queue.preset.revision) return found;
+  if (!queue.has_known_objects()) return found;
   for (const std::string& option : presets::statement_options(queue.settings)) {
     if (const auto finding = examine_statement(reader, queue, option))
       found.push_back(finding->of(queue.settings.kind));

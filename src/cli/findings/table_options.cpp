@@ -72,7 +72,7 @@ class OptionExamination {
     // The transition adds the owner's schemas for its UPDATE.
     const bool writes = trial.value == &presets::TableOptions::requeue ||
                         trial.value == &presets::TableOptions::fail;
-    const bool has_path = writes && queue_.installed_revision == queue_.preset.revision;
+    const bool has_path = writes && queue_.has_known_objects();
     return presets::trial_block((has_path ? "PERFORM @home@.@prefix@_enter_owner_path(); " : "") +
                                 trial.statement);
   }

@@ -7,9 +7,22 @@
 
 namespace ql3::cli::presets {
 
+namespace {
+
+// An installation does not lack the functions that a later revision has added.
+Queue with_installed_objects(Queue queue) {
+  constexpr int first_revision_with_lock_delay = 13;
+  if (queue.installed_revision < first_revision_with_lock_delay)
+    std::erase(queue.preset.objects, queue.preset.prefix() + "_lock_delay");
+  return queue;
+}
+
+}  // namespace
+
 Damage assess_damage(Connection& connection, const Queue& queue) {
-  if (queue.installed_revision != queue.preset.revision) return {};
-  const Result fault = connection.query_script(damage_script(queue), std::chrono::seconds(30));
+  if (!queue.has_known_objects()) return {};
+  const Result fault = connection.query_script(damage_script(with_installed_objects(queue)),
+                                               std::chrono::seconds(30));
   if (!fault.text(0, 0).empty()) return {std::string(fault.text(0, 0))};
   return find_drift(connection, queue);
 }

@@ -15,7 +15,7 @@ struct Damage {
   bool is_harmless = false;  // recovery continues
 };
 
-// The first fault that attaching again would repair. Other revisions are not examined.
+// The first fault that attaching again would repair. It examines only known objects.
 Damage assess_damage(Connection& connection, const Queue& queue);
 inline std::string find_damage(Connection& connection, const Queue& queue) {
   return assess_damage(connection, queue).text;

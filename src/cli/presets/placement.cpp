@@ -87,7 +87,7 @@ std::string choose_home(Connection& connection, Queue& queue) {
 
 bool adds_tables(Connection& connection, const Queue& queue) {
   // A later revision may add columns.
-  if (queue.installed_revision < queue.preset.revision) return true;
+  if (queue.installed_revision < queue.preset.revision && !queue.has_known_objects()) return true;
   constexpr std::string_view creation = "CREATE TABLE IF NOT EXISTS @home@.";
   const std::string script = install_template(queue);
   std::int64_t wanted = 0;

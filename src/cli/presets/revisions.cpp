@@ -41,9 +41,7 @@ std::vector<ReadyCheck> check_revisions(Connection& connection) {
       check.remedy = setup_command(queue.settings.kind);
     }
     checks.push_back(std::move(check));
-    if (queue.installed_revision == queue.preset.revision) {
-      checks.push_back(check_preset_objects(connection, queue));
-    }
+    if (queue.has_known_objects()) checks.push_back(check_preset_objects(connection, queue));
   }
   return checks;
 }

@@ -90,7 +90,7 @@ bool QueueReader::has_table(const presets::Queue& queue, const std::string& suff
 
 // A repeated check calls the preset's own function, whose plans the session keeps.
 presets::Damage QueueReader::damage(const presets::Queue& queue) {
-  if (queue.installed_revision != queue.preset.revision) return {};
+  if (!queue.has_known_objects()) return {};
   const std::string& kind = queue.settings.kind;
   // After a detach, another role could create a schema of the same name.
   if (intact_kinds_.contains(kind) && has_table(queue, "deaths")) {
