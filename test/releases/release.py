@@ -3,6 +3,7 @@
 import atexit
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,7 @@ PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
 PROGRAM = os.environ.get("QL3_BIN", f"{ROOT}/build/bin/ql3")
 WORK = Path(os.environ.get("QL3_TMP", f"{ROOT}/build/t"))
 PG_CONFIG = f"/{os.readlink(PGROOT / 'bin')}/pg_config"
+NEXT = "99.0.0"
 
 
 def attempt(*command, stdin="", timeout=3 * DEADLINE, **options):
@@ -53,6 +55,15 @@ def sampled(commits):
 def build(commit):
     """The release's source tree, with its ql3.so. Other tests can starve the compiler, so only the runner limits its time."""
     return Path(output(HERE / "build", commit, PG_CONFIG, timeout=None).strip())
+
+
+def extension_version(tree):
+    return re.search(r"^default_version *= *'(.*)'", Path(tree, "ql3.control").read_text(), re.M)[1]
+
+
+def is_patch_of(tree):
+    """Whether the current build keeps that release's version of the extension."""
+    return extension_version(tree) == extension_version(ROOT)
 
 
 def has_fleet(commit):
@@ -108,32 +119,42 @@ class Database:
 class Server(Throwaway):
     """Runs from a private copy of PostgreSQL, so that the test can replace ql3's files."""
 
-    def __init__(self, name):
+    def __init__(self, name, *settings):
         self.files = WORK / f"{name}.files"
         shutil.rmtree(self.files, ignore_errors=True)
         self.files.mkdir(parents=True)
         atexit.register(shutil.rmtree, self.files)
         link_or_copy(PGROOT.resolve(), self.files / "pgroot")
         os.environ["QL3_PGROOT"] = str(self.files / "pgroot")
-        super().__init__(name)
-        settings = dict(line.split("=", 1) for line in Path(self.dir, "throwaway").read_text().splitlines())
-        self.root = Path(settings["server_root"])
+        super().__init__(name, *settings)
+        started = dict(line.split("=", 1) for line in Path(self.dir, "throwaway").read_text().splitlines())
+        self.root = Path(started["server_root"])
         self.library = next(PGROOT.rglob("ql3.so")).relative_to(PGROOT)
         self.scripts = next(PGROOT.rglob("ql3.control")).relative_to(PGROOT).parent
 
     def install(self, library, scripts):
-        """Replaces files as a package manager does, without restarting the server."""
-        for file in [self.root / self.library, *(self.root / self.scripts).glob("ql3*")]:
-            file.unlink()
-        shutil.copy(library, self.root / self.library)
-        for file in [*scripts.glob("ql3*.sql"), *scripts.glob("ql3*.control")]:
-            shutil.copy(file, self.root / self.scripts)
+        """Replaces files as a package manager does: each in one step, and without restarting the server."""
+        files = {self.root / self.scripts / file.name: file for file in [*scripts.glob("ql3*.sql"), *scripts.glob("ql3*.control")]}
+        for obsolete in set((self.root / self.scripts).glob("ql3*")) - set(files):
+            obsolete.unlink()
+        for target, file in (files | {self.root / self.library: library}).items():
+            os.replace(shutil.copy(file, f"{target}.new"), target)
 
     def install_release(self, tree):
         self.install(tree / "ql3.so", tree)
 
     def install_current(self):
         self.install(PGROOT / self.library, PGROOT / self.scripts)
+
+    def install_next(self):
+        """The current code as a later release that changes the catalog, which is that of test/t/data/upgrade."""
+        scripts = self.files / "next"
+        shutil.copytree(PGROOT / self.scripts, scripts, ignore=lambda _, names: [each for each in names if not each.startswith("ql3")],
+                        dirs_exist_ok=True)
+        current = extension_version(scripts)
+        shutil.copy(f"{ROOT}/test/t/data/upgrade/next.sql", scripts / f"ql3--{current}--{NEXT}.sql")
+        (scripts / "ql3.control").write_text((scripts / "ql3.control").read_text().replace(current, NEXT))
+        self.install(Path(ROOT, "build/upgrade/ql3.so"), scripts)
 
     def dead_probe(self):
         """A value for --probe that finds every worker dead."""

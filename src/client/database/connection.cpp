@@ -15,6 +15,7 @@
 #include "client/database/abandoned_statement.hpp"
 #include "client/database/error_observer.hpp"
 #include "client/database/libpq_connect.hpp"
+#include "client/database/replaced_library.hpp"
 #include "client/database/session_jit.hpp"
 #include "client/database/values.hpp"
 #include "client/input/connection_string.hpp"
@@ -305,7 +306,10 @@ Result Connection::query(const char* statement, std::span<const Parameter> param
   open(until, limit);
   if (!link_->converts_in_client) {
     try {
-      return Result(Link::exchange(*this, statement, parameters, until));
+      return with_present_library(until, [&] {
+        open(until, limit);
+        return Result(Link::exchange(*this, statement, parameters, until));
+      });
     } catch (const StoreError& error) {
       if (error.code() != StoreCode::bad_text || !link_ || link_->server_encoding() == "UTF8")
         throw;
