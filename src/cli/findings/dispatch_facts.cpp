@@ -4,6 +4,7 @@
 
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/overview.hpp"
+#include "client/database/replaced_library.hpp"
 #include "client/store_error.hpp"
 #include "core/dispatch_result.hpp"
 
@@ -84,7 +85,9 @@ std::vector<oncall::Row> fetch_dispatch_groups(Connection& control, const std::s
       "SET LOCAL jit = off; SET LOCAL statement_timeout = {}; {}",
       std::chrono::ceil<std::chrono::milliseconds>(oncall::statement_limit).count(), query);
   try {
-    return oncall::rows_of(control.query_script(script, oncall::statement_limit));
+    return with_present_library(BootClock::now() + oncall::statement_limit, [&] {
+      return oncall::rows_of(control.query_script(script, oncall::statement_limit));
+    });
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::bad_text) throw;
     return oncall::fetch(control, query);  // which converts the text in the client

@@ -39,12 +39,13 @@ struct CallerSetting {
   const char* name;
   const char* refused_values;  // a regular expression
   bool warns_of_some;          // otherwise such a login is usually a person's or a tool's
+  bool can_be_overridden;      // by the options of any login's connection
 };
 
 constexpr std::array<CallerSetting, 3> caller_settings = {
-    {{"default_transaction_isolation", "^(serializable|repeatable)", true},
-     {"default_transaction_read_only", "^(on|t|y|1)", false},
-     {"session_replication_role", "^(replica|local)", false}}};
+    {{"default_transaction_isolation", "^(serializable|repeatable)", true, true},
+     {"default_transaction_read_only", "^(on|t|y|1)", false, true},
+     {"session_replication_role", "^(replica|local)", false, false}}};
 
 // Whether the session's role has the profile runtime for dispatch. ql3_kinds() raises an error for
 // a role without that profile.
@@ -68,17 +69,19 @@ std::optional<Finding> refused_callers_finding(Connection& control, const Caller
   const bool has_other_caller = callers.flag("has_other_caller");
   if (!callers.has("roles") || (has_other_caller && !setting.warns_of_some)) return std::nullopt;
   const std::string roles = callers.text("roles");
+  // Only this session shows what its connection has made of the stored setting.
+  const bool is_certain = callers.flag("includes_own_login") || !setting.can_be_overridden;
   Finding finding =
-      (has_other_caller ? warning : failure)(
+      (is_certain && !has_other_caller ? failure : warning)(
           "dispatch_refused",
-          fmt::format("the sessions of {} start with an unsupported value of {}", roles,
-                      setting.name),
+          fmt::format("the sessions of {} start with an unsupported value of {}{}", roles,
+                      setting.name, is_certain ? "" : ", unless their connections override it"),
           fmt::format("run ql3 ready as the role that dispatches ({}), which prints the remedy for "
                       "that role",
                       roles))
           .of("dispatch");
-  finding.title = has_other_caller ? "ql3 dispatch refuses the actions of some roles"
-                                   : "ql3 dispatch refuses every action";
+  finding.title = fmt::format("ql3 dispatch {} {}", is_certain ? "refuses" : "may refuse",
+                              has_other_caller ? "the actions of some roles" : "every action");
   return finding;
 }
 
@@ -104,12 +107,19 @@ std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& ch
   return finding;
 }
 
+Finding unknown_readiness(const std::string& cause) {
+  return failure("unreadable", fmt::format("cannot see whether dispatch is ready ({})", cause))
+      .of("dispatch");
+}
+
 }  // namespace
 
-std::vector<Finding> examine_dispatch_refusals(Connection& control) {
+std::vector<Finding> examine_dispatch_refusals(Connection& control,
+                                               const DispatchReadiness& readiness) {
+  if (!readiness.fault().empty()) return {unknown_readiness(readiness.fault())};
   std::vector<Finding> found;
   try {
-    std::vector<ReadyCheck> checks = obstacles_to(control, "dispatch", "dispatch_halt");
+    std::vector<ReadyCheck> checks = readiness.obstacles();
     // A standby has its own settings, and no caller uses it.
     if (std::ranges::count(checks, "primary", &ReadyCheck::name) > 0) return {};
     const bool is_caller = may_dispatch(control);
@@ -124,9 +134,7 @@ std::vector<Finding> examine_dispatch_refusals(Connection& control) {
     }
   } catch (const StoreError& error) {
     if (error.sqlstate().empty()) throw;
-    found.push_back(failure("unreadable",
-                            fmt::format("cannot see whether dispatch is ready ({})", error.what()))
-                        .of("dispatch"));
+    found.push_back(unknown_readiness(error.what()));
   }
   return found;
 }

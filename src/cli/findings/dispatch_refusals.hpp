@@ -3,11 +3,13 @@
 
 #include <vector>
 
+#include "cli/findings/dispatch_readiness.hpp"
 #include "cli/findings/finding.hpp"
 
 namespace ql3::cli::findings {
 
 // Leaves out a halt, which has its own finding. Throws StoreError if the connection fails.
-std::vector<Finding> examine_dispatch_refusals(Connection& control);
+std::vector<Finding> examine_dispatch_refusals(Connection& control,
+                                               const DispatchReadiness& readiness);
 
 }  // namespace ql3::cli::findings

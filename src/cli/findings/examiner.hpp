@@ -2,6 +2,7 @@
 // setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
 #pragma once
 
+#include "cli/findings/dispatch_readiness.hpp"
 #include "cli/findings/finding.hpp"
 #include "cli/findings/paced.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -40,6 +41,7 @@ class Examiner {
   std::map<std::string, Paced<inspect::Waiting>> counted_;
   Paced<std::vector<Finding>> other_tenants_;
   Paced<std::vector<Finding>> dispatch_refusals_;
+  DispatchReadiness dispatch_readiness_;
 };
 
 }  // namespace ql3::cli::findings

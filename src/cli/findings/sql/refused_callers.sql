@@ -19,6 +19,7 @@ WITH callers AS MATERIALIZED (
                   WHERE f.proname = 'ql3_dispatch_claim' AND f.pronamespace = 'ql3'::regnamespace
                     AND pg_catalog.pg_has_role(r.oid, nullif(a.grantee, 0::oid), 'MEMBER')))
 SELECT pg_catalog.string_agg(oid::regrole::text, ', ' ORDER BY rolname) AS roles,
+       pg_catalog.bool_or(rolname = session_user) IS TRUE AS includes_own_login,
        EXISTS (SELECT FROM callers WHERE NOT is_refused) AS has_other_caller
   FROM callers AS refused
  -- Such a member is the separate role that ql3 ready advises.
