@@ -102,7 +102,8 @@ std::string unreadiness(Connection& connection, std::string_view need, std::stri
   std::string why;
   for (const ReadyCheck& each : obstacles_to(connection, need, excepted)) {
     if (!why.empty()) why += "; ";
-    why += fmt::format("{}: {} Remedy: {}", each.name, each.detail, each.remedy);
+    why += fmt::format("{}: {}{} Remedy: {}", each.name, each.detail,
+                       each.detail.ends_with('.') ? "" : ".", each.remedy);
   }
   return why;
 }

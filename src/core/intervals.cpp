@@ -20,15 +20,15 @@ constexpr bool same(interval_parts a, interval_parts b) noexcept {
   return a.microseconds == b.microseconds && a.days == b.days && a.months == b.months;
 }
 
-// Appends a length as whole units where it has them: "5 min", "90 s", "1500000 us".
+// Appends a length as whole units where it has them: "5 min", "90 s", "1500 ms".
 template <std::size_t N>
 void append_length(message_text<N>& out, std::int64_t length) {
   struct unit {
     std::int64_t size;
     const char* name;
   };
-  constexpr unit units[] = {
-      {one_day, " days"}, {one_hour, " h"}, {one_minute, " min"}, {one_second, " s"}, {1, " us"}};
+  constexpr unit units[] = {{one_day, " days"}, {one_hour, " h"},           {one_minute, " min"},
+                            {one_second, " s"}, {one_second / 1000, " ms"}, {1, " us"}};
   if (length == 0) {
     out << "0";
     return;

@@ -204,8 +204,9 @@ void explain_halts(explanation& to) {
   rows const halts = open_halts.run(params().number(halts_shown));
   for (int at = 0; at < halts.size(); ++at) {
     long_text text;
-    text << "dispatch is halted, so no new action is permitted: " << halts.text(at, 2);
-    if (std::optional<std::string_view> const actor = halts.maybe_text(at, 4)) text << " by " << *actor;
+    text << "dispatch is halted, so no new action is permitted: ";
+    if (std::optional<std::string_view> const actor = halts.maybe_text(at, 4)) text << "by " << *actor;
+    else text << halts.text(at, 2);
     // When a lineage ended is not recorded; its first row says when it began.
     text << (halts.is_null(at, 1) ? "; the earlier history began at " : " since ");
     text.time(halts.time(at, 5)) << " ";
