@@ -2,7 +2,7 @@
 // setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
 #pragma once
 
-#include "cli/findings/dispatch_readiness.hpp"
+#include "cli/findings/dispatch_examiner.hpp"
 #include "cli/findings/finding.hpp"
 #include "cli/findings/paced.hpp"
 #include "cli/oncall/queue_facts.hpp"
@@ -40,8 +40,7 @@ class Examiner {
   // These are guarded by the lock of `queue_`.
   std::map<std::string, Paced<inspect::Waiting>> counted_;
   Paced<std::vector<Finding>> other_tenants_;
-  Paced<std::vector<Finding>> dispatch_refusals_;
-  DispatchReadiness dispatch_readiness_;
+  DispatchExaminer dispatch_;
 };
 
 }  // namespace ql3::cli::findings

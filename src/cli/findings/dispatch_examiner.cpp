@@ -1,0 +1,25 @@
+#include "cli/findings/dispatch_examiner.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include "cli/findings/dispatch_refusals.hpp"
+#include "cli/findings/dispatches.hpp"
+
+namespace ql3::cli::findings {
+
+void DispatchExaminer::examine(Connection& control, bool covers_setup, Report& report) {
+  const DispatchFacts facts = read_dispatch_facts(control);
+  examine_dispatches(facts, report);
+  if (!facts.is_in_use) return;
+  readiness_.refresh(control, facts.halt_reason.has_value());
+  if (covers_setup) {
+    std::ranges::copy(refusals_.get([&] { return examine_dispatch_refusals(control, readiness_); }),
+                      std::back_inserter(report.findings));
+    if (!readiness_.fault().empty()) return;  // which those findings have reported
+  }
+  if (const std::optional<Finding> lost = readiness_.lost_permit(control))
+    report.findings.push_back(*lost);
+}
+
+}  // namespace ql3::cli::findings

@@ -1,0 +1,21 @@
+// All findings about dispatch, and what a screen keeps between two of its reads.
+#pragma once
+
+#include <vector>
+
+#include "cli/findings/dispatch_readiness.hpp"
+#include "cli/findings/paced.hpp"
+
+namespace ql3::cli::findings {
+
+class DispatchExaminer {
+ public:
+  // Call it after the queues were examined. Throws StoreError.
+  void examine(Connection& control, bool covers_setup, Report& report);
+
+ private:
+  DispatchReadiness readiness_;
+  Paced<std::vector<Finding>> refusals_;
+};
+
+}  // namespace ql3::cli::findings
