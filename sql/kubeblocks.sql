@@ -1,5 +1,5 @@
 -- The story of KubeBlocks issue 10649: a controller must request each switchover once (docs/5-extend/origins.md).
-SELECT FROM topic('kubeblocks');
+SELECT FROM topic('kubeblocks') \gset
 -- Stands in for the database's agent, which counts the requests that it receives.
 CREATE TABLE calls (request text);
 CREATE FUNCTION claim(request text, controller text, token int, candidate text DEFAULT 'b') RETURNS text LANGUAGE sql AS $$

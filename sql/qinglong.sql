@@ -1,5 +1,5 @@
 -- The story of Qinglong's ADR-0054: two replicas of a control plane recover the same lost runs (docs/5-extend/origins.md).
-SELECT FROM topic_with_jobs('qinglong');
+SELECT FROM topic_with_jobs('qinglong') \gset
 CREATE ROLE regress_ql3_replica;
 CREATE ROLE regress_ql3_owner;
 GRANT USAGE ON SCHEMA t_qinglong TO regress_ql3_owner;
