@@ -126,8 +126,11 @@ std::string tag_remedy(std::string_view session_name, std::string_view url) {
            "setup with "
            "--no-trigger or --worker";
   }
-  return "if its driver ignores PGAPPNAME, pass --tag-url; if a pooler replaces the name, use "
-         "QL3_WORKER with --no-trigger or --worker (docs/2-deploy/drivers.md)";
+  // The application may add "+asyncpg" to a plain URL, and would then crash with --tag-url.
+  return fmt::format(
+      "if its driver ignores PGAPPNAME, pass --tag-url, but {} instead; if a pooler replaces the "
+      "name, use QL3_WORKER with --no-trigger or --worker (docs/2-deploy/drivers.md)",
+      sqlalchemy_remedy);
 }
 
 }  // namespace ql3::cli::wrapper
