@@ -68,6 +68,19 @@ bool stop_descendants() {
   return true;
 }
 
+void kill_families(std::set<std::string> members) {
+  for (const std::string& name : members) signal_proc_entry(name, SIGSTOP);
+  for (bool found_new = !members.empty(); found_new;) {
+    found_new = false;
+    for (const ProcessEntry& entry : descendant_proc_entries()) {
+      if (!members.contains(entry.parent) || !members.insert(entry.name).second) continue;
+      // One that cannot be stopped could fork forever.
+      found_new = signal_proc_entry(entry.name, SIGSTOP) || found_new;
+    }
+  }
+  for (const std::string& name : members) signal_proc_entry(name, SIGKILL);
+}
+
 std::set<std::string> descendants_heeding(int signal) {
   std::set<std::string> names;
   for (const ProcessEntry& entry : descendant_proc_entries()) {

@@ -51,7 +51,7 @@ bool is_job_control(int signal) {
 
 // The images of php-fpm and nginx stop with SIGQUIT, but a JVM only prints its threads. So it makes
 // an end that follows soon a shutdown, and does nothing else that a stop signal does.
-bool may_mean_stop(int signal) { return Shutdown::is_stop_signal(signal) || signal == SIGQUIT; }
+bool may_mean_stop(int signal) { return is_stop_signal(signal) || signal == SIGQUIT; }
 
 class Keeper {
  public:
@@ -229,13 +229,13 @@ class Keeper {
   void note_terminal_signals() {
     for (const int signal : terminal_.take(tree_.status().has_value())) {
       note_signal(signal);
-      if (Shutdown::is_stop_signal(signal)) shutdown_.delivered_by_terminal();
+      if (is_stop_signal(signal)) shutdown_.delivered_by_terminal();
     }
   }
 
   void note_signal(int signal) {
-    if (may_mean_stop(signal)) renewer_.note_shutdown(Shutdown::is_stop_signal(signal));
-    if (!Shutdown::is_stop_signal(signal)) return;
+    if (may_mean_stop(signal)) renewer_.note_shutdown(is_stop_signal(signal));
+    if (!is_stop_signal(signal)) return;
     shutdown_.request(signal);
     if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
     finish_resuming();
@@ -266,7 +266,7 @@ class Keeper {
     while (const auto due = relay_.take(BootClock::now())) {
       if (due->addressee == Addressee::wrapper) tree_.forward(due->signal);
       if (due->addressee == Addressee::group) tree_.forward_to_group(due->signal);
-      if (Shutdown::is_stop_signal(due->signal)) shutdown_.delivered(due->addressee);
+      if (is_stop_signal(due->signal)) shutdown_.delivered(due->addressee);
     }
   }
 

@@ -69,6 +69,7 @@ int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals,
 
 void kill_and_reap_orphans() {
   for (;;) {
+    stop_descendants();  // see WorkerTree::kill()
     signal_descendants(SIGKILL);
     pid_t child = 0;
     do {

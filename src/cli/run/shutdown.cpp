@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -13,13 +14,10 @@
 
 namespace ql3::cli::wrapper {
 
-bool Shutdown::is_stop_signal(int signal) { return signal == SIGTERM || signal == SIGINT; }
-
 void Shutdown::request(int signal) {
   if (!requested_at_) requested_at_ = BootClock::now();
   if (!requested()) heeding_ = descendants_heeding(signal);
   signal_ = signal;
-  tree_.prepare_stop(signal);
 }
 
 void Shutdown::stop_for_job(Milliseconds grace) {
@@ -28,7 +26,6 @@ void Shutdown::stop_for_job(Milliseconds grace) {
   if (requested()) return;
   signal_ = SIGTERM;
   heeding_ = descendants_heeding(SIGTERM);
-  tree_.prepare_stop(SIGTERM);
   tree_.forward(SIGTERM);
   delivered(Addressee::wrapper);
 }
@@ -61,24 +58,41 @@ Shutdown::Step Shutdown::step() {
   return result;
 }
 
-// A worker may ignore further signals while it finishes its jobs.
+// A worker may ignore further signals while it finishes its jobs. A pipe's reader gets no signal,
+// so neither it nor its descendants will end.
 bool Shutdown::only_deaf_processes_remain() const {
-  if (!heeding_ || !descendants_heeding(signal_).empty()) return false;
+  if (!heeding_) return false;
+  const std::set<std::string> heeding_now = descendants_heeding(signal_);
   const std::vector<ProcessEntry> remaining = descendant_proc_entries();
-  return !remaining.empty() && std::ranges::none_of(remaining, [this](const ProcessEntry& entry) {
-    return heeding_->contains(entry.name);
-  });
+  std::set<std::string> readers;
+  for (const ProcessEntry& entry : remaining) {
+    if (tree_.readers().contains(entry.name) || readers.contains(entry.parent)) {
+      readers.insert(entry.name);
+    } else if (heeding_now.contains(entry.name) || heeding_->contains(entry.name)) {
+      return false;
+    }
+  }
+  return !remaining.empty();
+}
+
+Shutdown::Step Shutdown::step_without_stop_signal(Clock::Time now, Clock::Time ended_at,
+                                                  int command_status) {
+  // If every process is signalled, a launcher can exit before the wrapper's copy arrives.
+  const bool crashed = WIFSIGNALED(command_status) && !is_stop_signal(WTERMSIG(command_status));
+  const Clock::Time latest = ended_at + SignalRelay::window;
+  if (crashed || now >= latest) {
+    return {"its command has exited and left other processes behind", std::nullopt};
+  }
+  // Meanwhile, a program that a failed command fed must not take the end of its input for a
+  // success.
+  if (command_status != 0 && !std::exchange(leftovers_are_paused_, true)) stop_descendants();
+  return {{}, latest};
 }
 
 Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status) {
   if (!command_ended_at_) command_ended_at_ = now;
-  if (!requested()) {
-    // If every process is signalled, a launcher can exit before the wrapper's copy arrives.
-    const bool crashed = WIFSIGNALED(command_status) && !is_stop_signal(WTERMSIG(command_status));
-    const Clock::Time latest = *command_ended_at_ + SignalRelay::window;
-    if (!crashed && now < latest) return {{}, latest};
-    return {"its command has exited and left other processes behind", std::nullopt};
-  }
+  if (!requested()) return step_without_stop_signal(now, *command_ended_at_, command_status);
+  if (std::exchange(leftovers_are_paused_, false)) signal_descendants(SIGCONT);
 
   // On SIGTERM, `npm start` exits at once and leaves the real worker running. That worker gets the
   // signal too, and the time to finish its jobs. Each launcher that it ends leaves further orphans.
@@ -88,10 +102,12 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
     tree_.forward_to_new_orphans(signal_, WorkerTree::Orphans::outside_group);
   }
   // A program that an entrypoint started with "&" must not keep a dead worker's lease alive.
-  if (reach_ != Reach::nobody && only_deaf_processes_remain()) {
+  const bool is_stuck = reach_ != Reach::nobody && only_deaf_processes_remain();
+  if (is_stuck && tree_.readers().empty()) {
     return {"its command has exited, and the remaining processes ignore the stop signal",
             std::nullopt};
   }
+  const std::optional<Clock::Time> readers_due = tree_.readers().end_unfed(is_stuck);
   // Nor must one that handles the signal and continues. Only a worker has a tagged session, but
   // those of the command need a moment to end.
   if (launch_.stop_timeout == Milliseconds(0)) {
@@ -104,7 +120,7 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
               std::nullopt};
     }
   }
-  return {{}, now + std::chrono::milliseconds(500)};
+  return {{}, earliest_time(readers_due, now + std::chrono::milliseconds(500))};
 }
 
 }  // namespace ql3::cli::wrapper

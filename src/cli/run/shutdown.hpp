@@ -17,8 +17,6 @@ class Shutdown {
   Shutdown(const Launch& launch, WorkerTree& tree, Lease& lease)
       : launch_(launch), tree_(tree), lease_(lease) {}
 
-  static bool is_stop_signal(int signal);
-
   void request(int signal);
   // Sends SIGTERM unless a stop signal has come before, and has the tree killed after `grace`.
   void stop_for_job(Milliseconds grace);
@@ -39,6 +37,7 @@ class Shutdown {
   enum class Reach { nobody, command, group, every_process };
 
   Step step_with_leftovers(Clock::Time now, int command_status);
+  Step step_without_stop_signal(Clock::Time now, Clock::Time ended_at, int command_status);
   bool only_deaf_processes_remain() const;
 
   const Launch& launch_;
@@ -51,6 +50,7 @@ class Shutdown {
   std::optional<Clock::Time> requested_at_;  // by a signal to the wrapper
   std::optional<Clock::Time> grace_end_;
   std::optional<Clock::Time> command_ended_at_;
+  bool leftovers_are_paused_ = false;
 };
 
 }  // namespace ql3::cli::wrapper

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -24,6 +25,8 @@ inline int checked(int result, const char* call) {
 inline int shell_status(int wait_status) {
   return WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
+
+inline bool is_stop_signal(int signal) { return signal == SIGTERM || signal == SIGINT; }
 
 // Nothing if reading fails.
 inline std::optional<std::string> read_to_end(int descriptor) {

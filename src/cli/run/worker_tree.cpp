@@ -1,8 +1,10 @@
 #include "cli/run/worker_tree.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <functional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -97,21 +99,21 @@ void WorkerTree::forward_to_group(int signal) {
   if (status_ || getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
 }
 
-void WorkerTree::prepare_stop(int signal) {
-  stop_signals_.insert(signal);
-  readers_.note_processes_heeding(signal);
-}
-
 void WorkerTree::forward_to_new_orphans(int signal, Orphans which) {
   const std::string self = own_proc_entry();
   // In the /proc of an outer PID namespace, the numbers mean other processes.
   if (which == Orphans::outside_group && self != std::to_string(getpid())) return;
-  const std::vector<ProcessEntry> tree = descendant_proc_entries();
-  const std::set<std::string> spared =
-      stop_signals_.contains(signal) ? readers_.spared(tree) : std::set<std::string>();
-  for (const ProcessEntry& entry : tree) {
-    if (entry.parent != self || spared.contains(entry.name)) continue;
-    if (which == Orphans::outside_group && getpgid(std::stoi(entry.name)) == command_) continue;
+  const auto is_addressed = [&](const ProcessEntry& entry) {
+    return entry.parent == self &&
+           (which == Orphans::all || getpgid(std::stoi(entry.name)) != command_);
+  };
+  std::vector<ProcessEntry> due = descendant_proc_entries();
+  std::erase_if(due, std::not_fn(is_addressed));
+  if (is_stop_signal(signal)) readers_.prepare_stop(due, is_addressed);
+  // The newest come first, because a reader whose pipe cannot be held must end before its writer.
+  std::ranges::reverse(due);
+  for (const ProcessEntry& entry : due) {
+    if (readers_.contains(entry.name)) continue;
     if (signalled_orphans_[signal].insert(entry.name).second) signal_proc_entry(entry.name, signal);
   }
 }
@@ -130,6 +132,9 @@ void WorkerTree::resume() const {
 }
 
 void WorkerTree::kill() const {
+  // Otherwise a pipe's reader could act on the end of its input before its own signal arrives.
+  signal_group(SIGSTOP);
+  stop_descendants();
   signal_group(SIGKILL);
   signal_descendants(SIGKILL);
 }

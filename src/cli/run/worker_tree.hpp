@@ -36,11 +36,10 @@ class WorkerTree {
   void forward(int signal);
   // The same for the command's process group.
   void forward_to_group(int signal);
-  // Call it before a stop signal is forwarded. A pipe's reader then gets that after the writer.
-  void prepare_stop(int signal);
-  // Signals the orphans that this signal has not been forwarded to.
+  // Signals the orphans that this signal has not been forwarded to, except the readers of pipes.
   enum class Orphans { all, outside_group };
   void forward_to_new_orphans(int signal, Orphans which);
+  PipeReaders& readers() { return readers_; }
   // False if a process could not be stopped.
   bool freeze() const;
   void resume() const;
@@ -57,7 +56,6 @@ class WorkerTree {
   Pipe death_guard_;
   std::optional<int> status_;
   std::map<int, std::set<std::string>> signalled_orphans_;  // their entries in /proc, by signal
-  std::set<int> stop_signals_;
   PipeReaders readers_;
 };
 
