@@ -102,6 +102,7 @@ class Site:
         write(self.application / "worker.js", (HERE / "worker.mjs").read_text())
         write(self.application / "package.json", '{"type": "module"}')
         shutil.copytree(QUEUE / "node_modules", self.application / "node_modules", symlinks=True)
+        shutil.copy(self.server.programs / "psql", self.application)
         (self.prefix / "bin").mkdir(parents=True)
         shutil.copy(PROGRAM, self.prefix / "bin/ql3")
         shutil.copytree(ROOT / "queues", self.prefix / "share/ql3/queues")
@@ -169,6 +170,23 @@ class Site:
             return False
         self.ql3("requeue", "graphile_worker", "--postponed", "--reason", "the deploy was healthy", "--yes")
         return True
+
+    def check_pipeline_of_a_job(self, deploy):
+        """`deploy()` replaces the worker, which abandons a job in the middle of "psql | psql"."""
+        self.db.rows("CREATE TABLE archive (n integer); SELECT pg_advisory_lock(1)")
+        rows = "SELECT n FROM generate_series(1, 100000) AS n WHERE n <> 50000 OR pg_advisory_lock_shared(1) IS NOT NULL"
+        psql = '/srv/app/psql -Xq "$DATABASE_URL" -c'
+        job = self.db.value("SELECT (graphile_worker.add_job('shell', json_build_object('command', %s))).id",
+                            f"{psql} 'COPY ({rows}) TO STDOUT' | {psql} 'COPY archive FROM STDIN'")
+        until(lambda: self.db.value("SELECT pg_relation_size('archive')"), "the first rows")
+        first_import = self.db.value("SELECT pid FROM pg_stat_activity WHERE query = 'COPY archive FROM STDIN'")
+        with self.workers_exit_at_once():
+            deploy()
+        until(lambda: not self.db.rows("SELECT pid FROM pg_stat_activity WHERE pid = %s", first_import), "the end of the first import")
+        tap.same(self.db.value("SELECT count(*) FROM archive"), 0, "a deploy commits no part of a job's pipeline")
+        self.db.rows("SELECT pg_advisory_unlock(1)")
+        until(lambda: not self.db.rows("SELECT id FROM graphile_worker.jobs WHERE id = %s", job), "the job's success")
+        tap.same(self.db.value("SELECT count(*) FROM archive"), 100000, "the job's next run copies each row once")
 
     def check_ten_deploys(self, deploy):
         """`deploy(number)` replaces the worker. Half of the workers exit, and half are killed with their containers."""
