@@ -30,14 +30,14 @@
 --   ql3 setup --preset db-scheduler --running "picked AND task_name <> 'NAME'"
 
 -- Section: install
--- A failure handler may delete the task once this count reaches its limit. A user's --requeue may have its own rule.
+-- A failure handler may delete the task once this count reaches its limit. A user's own --requeue decides the count.
 CREATE OR REPLACE FUNCTION ql3_home.count_failure(job_id text, job_keys text[]) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   its_name text;
   its_instance text;
 BEGIN
-  IF 'consecutive_failures' = ANY (ql3_home.requeue_columns()) THEN
+  IF ql3_given.has_own_requeue() THEN
     RETURN;
   END IF;
   SELECT task_name, task_instance INTO its_name, its_instance FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);

@@ -2,6 +2,8 @@
 --
 -- Laravel counts an attempt when it reserves a job, and fails a job that exceeds its tries before
 -- running it. That also fills failed_jobs and calls failed(), so there is no Fail here.
+-- PHP serializes a private or protected property with zero bytes, and PostgreSQL rejects JSON that has
+-- their escape anywhere. So the payload is read with spaces in their place.
 --
 -- Releases: Laravel 8 and later
 -- Schema: public
@@ -11,7 +13,8 @@
 -- Queue: queue
 -- Running: reserved_at IS NOT NULL
 -- Requeue: reserved_at = NULL
--- Type: payload::json OPERATOR(pg_catalog.->>) 'displayName'
+-- Type: pg_catalog.replace(payload::text, E'\\u0000', E'\\u0020')::json OPERATOR(pg_catalog.->>) 'displayName'
+-- Former-type: payload::json OPERATOR(pg_catalog.->>) 'displayName'
 -- Waiting: reserved_at IS NULL
 -- Due: to_timestamp(available_at)
 -- Own-worker: NULL::text, to_timestamp(reserved_at), NULL::timestamptz
@@ -21,8 +24,51 @@
 -- A death or a deploy uses one try. With the default of one try, Laravel then fails the job.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
 -- --presume-dead, raise it above your longest job.
+-- Locks: a requeued job meets any lock or rate limit that its dead worker left. ql3 waits only for
+-- WithoutOverlapping in the table cache_locks. See "Locks and rate limits" in docs/2-deploy/queues.md.
 
 -- Section: install
 -- Laravel's retry_after (90 s) would take a job during the spread, and its death would not count.
 CREATE OR REPLACE FUNCTION ql3_home.spread_window() RETURNS interval
 LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;
+
+-- The lock of WithoutOverlapping outlives a dead worker, and a job that meets it loses a try or is deleted.
+-- SQL cannot compute the lock's whole key, so the job waits for the locks of its class that were taken since
+-- its attempt began. It does not wait beyond retryUntil, or for a lock without expireAfter, which lasts for a day.
+CREATE OR REPLACE FUNCTION ql3_home.lock_delay(job_id text, job_keys text[]) RETURNS interval
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  its_id bigint;
+  job record;
+BEGIN
+  IF to_regclass('ql3_queue.cache_locks') IS NULL THEN
+    RETURN NULL;
+  END IF;
+  -- Another role's table or view could run that role's code.
+  IF ql3_home.table_or_none('ql3_queue.cache_locks') <> 'ql3_queue.cache_locks' THEN
+    RETURN NULL;
+  END IF;
+  BEGIN
+    SELECT id INTO its_id FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
+    SELECT age(j.xmin) AS age, fields #>> '{data, commandName}' AS class,
+           least(j.reserved_at::bigint + 86400, (fields ->> 'retryUntil')::numeric) AS too_late
+      INTO job
+      FROM ql3_queue.jobs AS j, CAST(replace(j.payload::text, E'\\u0000', E'\\u0020') AS json) AS fields
+     WHERE j.id = its_id;
+    RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks
+             WHERE strpos(key, 'laravel-queue-overlap:' || job.class || ':') > 0
+               AND age(xmin) < job.age AND expiration < job.too_late);
+  EXCEPTION WHEN syntax_error_or_access_rule_violation OR data_exception THEN
+    RETURN NULL;  -- The table or the payload is not Laravel's, which must not keep the job from its requeue.
+  END;
+END $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.postpone(job_id text, job_keys text[], delay interval) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  ql3_id constant bigint := (SELECT id FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys));
+  ql3_start constant bigint := ceil(date_part('epoch', now() + delay));
+BEGIN
+  PERFORM ql3_home.enter_owner_path();
+  UPDATE ql3_queue.jobs SET available_at = ql3_start WHERE id = ql3_id AND available_at < ql3_start;
+END $$;

@@ -26,5 +26,7 @@
 -- Use a COMMAND such as: php bin/console messenger:consume async
 -- Timeout: Messenger still restarts a live message after redeliver_timeout (1 hour). Once every
 -- worker has --presume-dead, raise it above your longest message.
+-- Locks: a requeued message meets any lock or rate limit that its dead worker left. See
+-- "Locks and rate limits" in docs/2-deploy/queues.md.
 -- Limitation: a death does not count toward max_retries, and ql3 moves no message to the failure
 -- transport. If that transport's queue_name is not "failed", exclude it with --waiting and --due.

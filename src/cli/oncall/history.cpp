@@ -10,6 +10,7 @@
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/postponed.hpp"
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -60,6 +61,28 @@ Recovery recovery_in(const Row& row, bool is_latest_of_job) {
         fmt::format("worker on {} {}{}", host, end, is_shutdown ? " after it was shut down" : "");
   }
   return recovery;
+}
+
+constexpr const char* next_start_query = R"(
+SELECT to_char(due AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') AS due_at,
+       ceil(date_part('epoch', due - statement_timestamp())) AS seconds_left
+  FROM ({}) AS job (due) WHERE due > statement_timestamp())";
+
+// A clause for a job that is not due yet. Empty if it is, or if its preset cannot tell.
+std::string next_start_text(QueueFacts& facts, const std::string& kind, const std::string& id) {
+  std::string text;
+  facts.read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
+    const std::string view = inspect::QueueReader::section(queue, "next_start");
+    if (view.empty()) return;
+    const std::string ids = presets::sql_literal(array_parameter(std::vector{id}));
+    for (const nlohmann::json& row :
+         reader.rows(queue, fmt::format(next_start_query, view), {{"ids", ids}})) {
+      text = fmt::format(", which is due in {}, at {} UTC",
+                         duration_text(inspect::number_of(row, "seconds_left").value_or(0)),
+                         inspect::text_of(row, "due_at"));
+    }
+  });
+  return text;
 }
 
 }  // namespace
@@ -133,7 +156,7 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   if (const auto left =
           facts != nullptr ? facts->unfinished(store.kind(), {&id, 1}) : std::nullopt) {
     fate = left->empty() ? "It has since finished, failed or been removed"
-                         : "It awaits its next attempt";
+                         : "It awaits its next attempt" + next_start_text(*facts, store.kind(), id);
   }
   return fmt::format("Job {} was recovered {}. {}.", id, last->text(), fate);
 }

@@ -62,6 +62,10 @@ std::string inspection_section(const Queue& queue, const std::string& name) {
         "inspect/{}{}.sql", preset.declared ? custom_table_preset : preset.name, suffix);
     if (has_preset_file(file)) files.add(read_preset_file(file));
   }
+  if (preset.declared && preset.name != custom_table_preset) {
+    const std::string file = fmt::format("inspect/{}.sql", preset.name);
+    if (has_preset_file(file)) files.add(read_preset_file(file));
+  }
   return files.view(name);
 }
 

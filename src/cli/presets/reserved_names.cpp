@@ -51,6 +51,7 @@ constexpr ReservedName reserved_names[] = {
     {"ql3_given.settings()", "@settings@"},
     {"ql3_given.scripts_hash()", "'@templates@'"},
     {"ql3_given.has_fence()", "@has_fence@"},
+    {"ql3_given.has_own_requeue()", "@has_own_requeue@"},
     {"ql3_given.columns()", "'{@columns@}'::text[]"},
     {"ql3_given.table_columns()", "@required_columns@::jsonb"},
     {"ql3_given.key_names()", "@key_names@"},

@@ -206,12 +206,15 @@ ScriptValues placeholders_of(const Queue& queue) {
       {"cache", fmt::format("ql3_preset.worker_{:x}", cache)}};
   if (settings.table) {
     values.merge(table_placeholders(*settings.table, table, home + "." + preset.prefix()));
+    values["has_own_requeue"] = fmt::to_string(settings.table->options.requeue !=
+                                               preset.declared.value_or(TableOptions()).requeue);
   } else if (preset.declared) {
     values.merge(declared_placeholders(*preset.declared));
   }
   values.merge(statement_placeholders(queue, table, home + "." + preset.prefix()));
   values.try_emplace("search_path", "pg_catalog, pg_temp");
   values.try_emplace("waiting_path", "'pg_catalog, pg_temp'");
+  values.try_emplace("has_own_requeue", "false");
   values.try_emplace("queue_origin", "NULL::text");
   return values;
 }

@@ -1,10 +1,13 @@
 <?php
 // A Laravel application with one job. test/sources/suite/sources.py describes the commands.
+// With $LOCK_SECONDS, the job takes a lock in the tables cache and cache_locks, which must exist.
 require 'Illuminate/autoload.php';
 
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Application;
+use Illuminate\Queue\InteractsWithQueue;
+use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\Facade;
 
 class Hold implements ShouldQueue
@@ -30,9 +33,22 @@ class Hold implements ShouldQueue
     }
 }
 
+class Exclusive extends Hold
+{
+    use InteractsWithQueue;
+
+    protected int $order = 17;  // puts zero bytes into the payload
+
+    public function middleware(): array
+    {
+        return [(new WithoutOverlapping($this->name))->dontRelease()->expireAfter((int) getenv('LOCK_SECONDS'))];
+    }
+}
+
 $app = new Application(getcwd());
 $app->instance('config', new Illuminate\Config\Repository([
-    'cache' => ['default' => 'array', 'stores' => ['array' => ['driver' => 'array']]],
+    'cache' => ['default' => getenv('LOCK_SECONDS') ? 'database' : 'array', 'prefix' => 'shop-cache-', 'stores' => [
+        'array' => ['driver' => 'array'], 'database' => ['driver' => 'database', 'table' => 'cache']]],
     'logging' => ['default' => 'errors', 'channels' => ['errors' => ['driver' => 'errorlog']]],
     'database' => ['default' => 'main', 'connections' => [
         'main' => ['driver' => 'pgsql', 'database' => getenv('PGDATABASE'), 'username' => getenv('PGUSER')]]],
@@ -53,7 +69,7 @@ if ($argv[1] === 'install') {
     (new CreateJobsTable())->up();
 }
 foreach (array_slice($argv, 2) as $name) {
-    $app['queue']->push(new Hold($name));
+    $app['queue']->push(getenv('LOCK_SECONDS') ? new Exclusive($name) : new Hold($name));
 }
 if ($argv[1] === 'work') {
     $artisan = new Illuminate\Console\Application($app, $app['events'], $app->version());

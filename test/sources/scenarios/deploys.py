@@ -89,6 +89,16 @@ def shutdown_is_no_failure_of_the_task(site):
     site.same(failures(), [(0, False), (1, True), (1, True)], "a crash is one for each of its tasks")
 
 
+@scenario(only("db_scheduler", "db_scheduler_no_trigger", because="no other declared preset counts a crash"), ci=["db_scheduler"], no_watcher=True)
+def own_requeue_decides_the_failure_count(site):
+    # Without its qualified names, the preset's --requeue has this text. A repeated setup must not take it for that.
+    site.attach("--install-only", "--requeue", "picked = false, picked_by = NULL, last_heartbeat = NULL, execution_time = now(), version = version + 1")
+    site.supervise(attach=("--max-deaths", "6"))
+    site.hold("crash", "job").kill()
+    site.await_state("job", "waiting")
+    site.same(site.db.rows("SELECT coalesce(consecutive_failures, 0), last_failure FROM scheduled_tasks"), [(0, None)], "a crash is not counted")
+
+
 @scenario(ci=["pg_boss", "river", "delayed_job"], no_watcher=True)
 def job_waits_after_more_shutdowns(site):
     site.supervise()

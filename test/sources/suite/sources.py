@@ -200,7 +200,7 @@ SOURCES = (
         job_type="__main__.hold", has_slots=False),
     Declared(
         "laravel", "jobs",
-        find="""SELECT id FROM jobs WHERE strpos(payload::json #>> '{data, command}', '"' || %(name)s || '"') > 0""",
+        find="""SELECT id FROM jobs WHERE strpos(payload, '"' || %(name)s || chr(92) || '";') > 0""",
         state="SELECT CASE WHEN reserved_at IS NULL THEN 'waiting' ELSE 'running' END FROM jobs WHERE id = %(id)s",
         job_type="Hold", has_slots=False, can_fail=False),
     Declared(

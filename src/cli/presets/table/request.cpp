@@ -16,6 +16,7 @@
 #include "cli/presets/table/installed.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "cli/presets/table/virtual_columns.hpp"
 #include "client/input/names.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
@@ -140,21 +141,17 @@ std::string without_catalog_names(std::string text) {
   return text;
 }
 
-// Up to release 1.6.0, a preset declared its options without qualified functions and operators.
-void qualify_stored_options(const TableOptions& declared, TableOptions& stored) {
+// Replaces the stored defaults of earlier releases. Up to 1.6.0, those had no qualified functions
+// and operators. Any other text is the user's own, even if it resembles today's default.
+void renew_stored_defaults(const Preset& preset, const TableName& table, TableOptions& stored) {
+  const TableOptions declared = declared_options(preset, table);
   for (const auto option :
        {&TableOptions::requeue, &TableOptions::fail, &TableOptions::then, &TableOptions::type}) {
-    if (stored.*option == without_catalog_names(declared.*option))
+    const std::string& former =
+        (preset.former.*option).empty() ? declared.*option : preset.former.*option;
+    if (stored.*option == former || stored.*option == without_catalog_names(former))
       stored.*option = declared.*option;
   }
-}
-
-// A user's own --requeue stays as it is.
-void replace_former_requeue(const Preset& preset, TableOptions& stored) {
-  const std::string& former = preset.former_requeue;
-  if (!preset.declared || former.empty()) return;
-  if (stored.requeue == former || stored.requeue == without_catalog_names(former))
-    stored.requeue = preset.declared->requeue;
 }
 
 void choose_table_form(const AttachRequest& request, const std::string& preset,
@@ -248,8 +245,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
     preset = named.name;
     description.options = declared_options(named, table);
   }
-  qualify_stored_options(declared_options(queue.preset, table), description.options);
-  replace_former_requeue(queue.preset, description.options);
+  renew_stored_defaults(queue.preset, table, description.options);
   if (!is_new && preset == queue.preset.name) queue.stored_options = description.options;
   if (is_new) queue.settings.kind = kind_for_new_table(request, table, default_kind, known);
   if (request.table.then.value_or(description.options.then) != description.options.then) {
@@ -282,6 +278,7 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   reject_stray_words(description.options);
   require_outcome(description.options, request);
   describe_table(connection, table, description);
+  reject_virtual_columns(connection, queue, description.options);
   queue.settings.table = std::move(description);
   return queue;
 }

@@ -1,0 +1,141 @@
+"""A requeued job meets the locks that its dead worker has left."""
+
+import re
+import shlex
+from pathlib import Path
+
+from suite import only, scenario
+from suite.sessions import SessionWorker
+from tap import ROOT
+
+LARAVEL = only("laravel", because="no other library keeps a job's lock in a table that ql3 knows")
+CACHE = """CREATE TABLE cache (key varchar(255) PRIMARY KEY, value text NOT NULL, expiration integer NOT NULL);
+           CREATE TABLE cache_locks (key varchar(255) PRIMARY KEY, owner varchar(255) NOT NULL, expiration integer NOT NULL)"""
+NOW = "extract(epoch FROM now())::integer"
+OVERLAP = "shop-cache-laravel-queue-overlap:"
+# For each job, whose class is App\JOB: the key of a lock, and the seconds that it has left.
+OTHER_LOCKS = {
+    "other_class": (OVERLAP + r"App\Report:9", 600),
+    "longer_name": (OVERLAP + r"App\longer_name_too:9", 600),
+    "other_namespace": (OVERLAP + r"Shop\App\other_namespace:9", 600),
+    "should_be_unique": (r"shop-cache-laravel_unique_job:App\should_be_unique:9", 600),
+    "older_lock": (OVERLAP + r"App\older_lock:9", 600),
+    "expired_lock": (OVERLAP + r"App\expired_lock:9", -1),
+    "no_expire_after": (OVERLAP + r"App\no_expire_after:9", 86401),
+    "beyond_retry_until": (OVERLAP + r"App\beyond_retry_until:9", 600)}
+
+
+def lock(site, key, seconds):
+    site.db.rows(f"INSERT INTO cache_locks VALUES (%s, 'other', {NOW} + %s)", key, seconds)
+
+
+def reserve(site, *jobs):
+    """Gives each job its own class. Returns a session that has taken them."""
+    worker = SessionWorker(site)
+    for job in jobs:
+        site.add(job)
+        site.db.rows("UPDATE jobs SET payload = jsonb_set(payload::jsonb, '{data, commandName}', to_jsonb(%s::text)) WHERE id = %s",
+                     f"App\\{job}", site.ids[job])
+        if job == "beyond_retry_until":
+            site.db.rows(f"UPDATE jobs SET payload = payload::jsonb || jsonb_build_object('retryUntil', {NOW} + 300) WHERE id = %s", site.ids[job])
+        worker.write(job, f"reserved_at = {NOW}, attempts = 1")
+        worker.jobs.add(job)
+    return worker
+
+
+def delayed_jobs(site, worker):
+    """Ends the worker, and returns those of its jobs that are not due after their requeue."""
+    worker.die()
+    for job in worker.jobs:
+        site.await_state(job, "waiting")
+    return {job for job in worker.jobs if site.db.value("SELECT available_at > created_at FROM jobs WHERE id = %s", site.ids[job])}
+
+
+@scenario(LARAVEL, no_watcher=True)
+def job_waits_for_its_own_lock(site):
+    site.sql(CACHE)
+    site.environment["LOCK_SECONDS"] = "3000"
+    site.supervise()
+    victim = site.hold("victim", "job")
+    site.same(site.listed("job", "job_kind"), ("Exclusive",), "a job with a protected property has its type")
+    victim.kill()
+    site.await_state("job", "waiting")
+    [(wait, due)] = site.sql("SELECT available_at - expiration, to_char(to_timestamp(available_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') "
+                             "FROM jobs, cache_locks")
+    site.ok(wait in (0, 1), "it is due when its lock expires", str(wait))
+    site.has(site.ql3("explain", site.kind, site.ids["job"]), f"at {due} UTC", "explain shows that time")
+    site.hold("spare", "later")
+    site.finish("later")
+    site.sql("DELETE FROM cache_locks; UPDATE jobs SET available_at = created_at")
+    site.await_start("spare", "job")
+    site.finish("job")
+    site.same(site.starts("job"), ["victim", "spare"], "Laravel leaves it alone until then, and runs it afterwards")
+
+
+@scenario(LARAVEL, no_watcher=True)
+def job_waits_for_no_other_lock(site):
+    site.sql(CACHE)
+    site.supervise()
+    lock(site, *OTHER_LOCKS["older_lock"])
+    worker = reserve(site, "own_lock", *OTHER_LOCKS)
+    lock(site, OVERLAP + r"App\own_lock:9", 600)
+    for job in OTHER_LOCKS.keys() - {"older_lock"}:
+        lock(site, *OTHER_LOCKS[job])
+    site.same(delayed_jobs(site, worker), {"own_lock"}, "only a job's own lock delays it")
+    site.ok(site.ql3("explain", site.kind, site.ids["other_class"]).count("its next attempt.") == 1, "explain shows no time for a job that is due")
+    for job, change in (("other_owner", "ALTER TABLE cache_locks OWNER TO postgres; GRANT SELECT ON cache_locks TO app"),
+                        ("other_columns", "ALTER TABLE cache_locks OWNER TO app; ALTER TABLE cache_locks RENAME expiration TO until"),
+                        ("no_table", "DROP TABLE cache_locks")):
+        worker = reserve(site, job)
+        site.admin.rows(f"INSERT INTO cache_locks VALUES (%s, 'other', {NOW} + 600); {change}", f"{OVERLAP}App\\{job}:9")
+        site.same(delayed_jobs(site, worker), set(), f"{job}: the job is requeued at once")
+
+
+@scenario(LARAVEL, only("no_watcher", because="nothing is recovered"), no_watcher=True)
+def former_type_is_replaced(site):
+    def type_after_a_setup(stored):
+        site.set_up("--kind", site.kind, "--type", stored)
+        site.set_up("--max-deaths", str(len(stored)))
+        return site.listed("job", "job_kind")[0]
+
+    site.sql(CACHE)
+    site.environment["LOCK_SECONDS"] = "3000"
+    site.set_up()
+    site.hold("worker", "job")
+    site.same(type_after_a_setup("payload::json OPERATOR(pg_catalog.->>) 'displayName'"), "Exclusive", "the default of 1.11.0 is replaced")
+    site.same(type_after_a_setup("queue"), "default", "a user's own --type stays")
+
+
+# The manual's recipe, its seconds, and the time at which the job %(id)s is due.
+RECIPES = {"laravel": ("--preset laravel", 90, "SELECT to_timestamp(available_at) FROM jobs WHERE id = %(id)s"),
+           "symfony_messenger": ("--preset symfony-messenger", 20, "SELECT available_at AT TIME ZONE 'UTC' FROM messenger_messages WHERE id = %(id)s"),
+           "pg_boss": ("--kind pg_boss", 20, "SELECT start_after FROM pgboss.job WHERE id = %(id)s")}
+
+
+@scenario(only(*RECIPES, because="the manual has no recipe for it"), only("no_watcher", because="the recipe is a setup"), ci="all", no_watcher=True)
+def recipe_delays_the_requeue(site):
+    selection, seconds, due = RECIPES[site.kind]
+    section = Path(ROOT, "docs/2-deploy/queues.md").read_text().partition("## Locks and rate limits")[2]
+    site.supervise()
+    site.ql3(*shlex.split(re.search(rf"^    ql3 (setup {selection} .*)", section, re.M)[1]), "--yes")
+    before = site.db.value("SELECT now()")
+    site.hold("victim", "job").kill()
+    site.await_state("job", "waiting")
+    [(start,)] = site.sql(due, id=site.ids["job"])
+    # Two of the tables store whole seconds.
+    site.ok((start - before).total_seconds() > seconds - 1 and (start - site.db.value("SELECT now()")).total_seconds() < seconds + 1,
+            f"the job waits for {seconds} s", f"from {before} to {start}")
+
+
+@scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
+def slot_covers_the_next_attempt(site):
+    site.supervise()
+    victim = site.hold("victim", "limited", "unlimited")
+    site.sql(f"""UPDATE solid_queue_jobs SET concurrency_key = 'own' WHERE arguments = 'limited';
+                 INSERT INTO solid_queue_semaphores VALUES ('own', 0, '2030-01-01'), ('other', 0, '2030-01-01');
+                 UPDATE {site.own('attempts')} SET taken_at = taken_at - interval '2 min'""")
+    victim.kill()
+    for job in ("limited", "unlimited"):
+        site.await_state(job, "waiting")
+    site.same(site.sql("SELECT key, value, expires_at >= '2030-01-01 00:02', expires_at = '2030-01-01' FROM solid_queue_semaphores ORDER BY key"),
+              [("other", 0, False, True), ("own", 0, True, False)], "the job keeps its slot, which gains the lost attempt's time")
