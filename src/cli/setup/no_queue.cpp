@@ -14,6 +14,23 @@
 
 namespace ql3::cli::watch {
 
+namespace {
+
+// A detach deletes a queue's history and ends its recovery, so it is no remedy for a wrong login.
+std::string refusal_hint(const SetupRequest& request, const Refusal& refusal,
+                         bool has_other_queues) {
+  if (!refusal.needed_role.empty()) {
+    return fmt::format(R"(Repeat the command with a URL of role "{}".{})", refusal.needed_role,
+                       has_other_queues ? " If the queues have different owners, run it once as "
+                                          "each, and select that role's queues with --kind."
+                                        : "");
+  }
+  if (!request.kinds.empty()) return {};
+  return "Detach that queue if it is gone, or leave it out by naming the others with --kind.";
+}
+
+}  // namespace
+
 std::string kinds_hint(Connection& queue) {
   std::set<std::string> kinds;
   for (const SourceName& each : registered_sources(queue)) kinds.insert(each.kind);
@@ -23,19 +40,17 @@ std::string kinds_hint(Connection& queue) {
   return kinds.empty() ? "" : fmt::format("These kinds are set up: {}.", fmt::join(kinds, ", "));
 }
 
-void throw_no_queue(Connection& queue, const SetupRequest& request, const std::string& refusal) {
+void throw_no_queue(Connection& queue, const SetupRequest& request, const Refusal& refusal,
+                    bool has_other_queues) {
   const std::string place = describe_database(queue);
-  if (!refusal.empty() && request.is_standalone) {
-    const char* const hint =
-        request.kinds.empty()
-            ? "Detach that queue if it is gone, or leave it out by naming the others with --kind."
-            : "";
-    throw StoreError("55000", {"cannot set up " + refusal, "", hint});
+  if (!refusal.text.empty() && request.is_standalone) {
+    throw StoreError("55000", {"cannot set up " + refusal.text, "",
+                               refusal_hint(request, refusal, has_other_queues)});
   }
-  if (!refusal.empty()) {
+  if (!refusal.text.empty()) {
     throw StoreError("55000",
                      {fmt::format("found no queue that this role may watch in {}", place),
-                      fmt::format("To watch {}.", refusal), ""},
+                      fmt::format("To watch {}.", refusal.text), ""},
                      no_queue_word);
   }
   const std::string& schema = request.queue.schema;

@@ -8,9 +8,14 @@ namespace ql3::cli::watch {
 // A sentence that lists the presets' and the registered kinds, or an empty string.
 std::string kinds_hint(Connection& queue);
 
-// `refusal` names a queue that cannot be used and the reason, or is empty. Without one, this first
-// logs the commands for the tables that may be job tables.
+// A queue that cannot be used.
+struct Refusal {
+  std::string text;         // its table and the reason; empty if there is no such queue
+  std::string needed_role;  // empty unless the login is the reason
+};
+
+// Without a refusal, this first logs the commands for the tables that may be job tables.
 [[noreturn]] void throw_no_queue(Connection& queue, const SetupRequest& request,
-                                 const std::string& refusal);
+                                 const Refusal& refusal, bool has_other_queues);
 
 }  // namespace ql3::cli::watch

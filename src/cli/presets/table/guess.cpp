@@ -45,10 +45,11 @@ SELECT c.oid, n.nspname, c.relname, pg_get_userbyid(c.relowner),
                  UNION ALL SELECT pg_get_expr(adbin, c.oid) FROM pg_attrdef
                             WHERE adrelid = c.oid AND adnum = a.attnum) AS sources (source))),
        (SELECT substring(pg_get_expr(adbin, c.oid) FROM '^''([^'']+)''') FROM pg_attrdef
-         WHERE adrelid = c.oid AND adnum = a.attnum),
+         WHERE adrelid = c.oid AND adnum = a.attnum AND a.attgenerated = ''),
        t.typcategory = 'S' AND NOT EXISTS (
          SELECT FROM pg_constraint WHERE contype IN ('c', 'f')
-            AND (conrelid = c.oid AND a.attnum = ANY (conkey) OR contypid = t.oid))
+            AND (conrelid = c.oid AND a.attnum = ANY (conkey) OR contypid = t.oid)),
+       a.attgenerated <> '', a.attgenerated = 'v'
   FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
   JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
   JOIN pg_type AS t ON t.oid = a.atttypid,
@@ -69,6 +70,8 @@ struct StateColumn {
   std::vector<std::string> labels;
   std::string initial;  // its default
   bool is_free_text = false;
+  bool is_generated = false;  // nothing can assign to it
+  bool is_virtual = false;    // and a trigger cannot read it
 };
 
 struct Candidate {
@@ -107,9 +110,9 @@ std::vector<Candidate> read_candidates(Connection& connection, std::string_view 
     if (found.empty() || found.back().table.oid != text(0)) {
       found.push_back({{text(0), text(1), text(2), text(3)}, text(4), rows.boolean(row, 5), {}});
     }
-    found.back().columns.push_back({text(6), text(7), text(8),
-                                    nlohmann::json::parse(text(9)).get<std::vector<std::string>>(),
-                                    text(10), rows.boolean(row, 11)});
+    found.back().columns.push_back(
+        {text(6), text(7), text(8), nlohmann::json::parse(text(9)).get<std::vector<std::string>>(),
+         text(10), rows.boolean(row, 11), rows.boolean(row, 12), rows.boolean(row, 13)});
   }
   return found;
 }
@@ -142,6 +145,14 @@ std::string status_clause(const StateColumn& status, const std::vector<std::stri
                                        fmt::join(labels, ", ")));
   }
   return fmt::format("{} = {}", status.sql, sql_literal(labels.front()));
+}
+
+// The user must write what takes the place of this column.
+void note_generated(const StateColumn& column, Guess& guess) {
+  if (column.is_virtual) guess.running = edit_marker;
+  guess.doubts.push_back(
+      fmt::format("{} is {} the columns from which it is computed", column.sql,
+                  column.is_virtual ? "virtual, so compare and set" : "generated, so set"));
 }
 
 // What the values of a status column mean, the likeliest first.
@@ -223,7 +234,11 @@ Guess guess_transition(const ConnectionOptions& database, const TableName& table
   guess.running = status_clause(status, values.running, "running", guess);
   std::vector<std::string> targets = fails ? values.failed : values.waiting;
   if (fails && targets.size() > 1) targets.resize(1);
-  guess.assignments = {status_clause(status, targets, fails ? "failed" : "waiting", guess)};
+  if (status.is_generated) {
+    note_generated(status, guess);
+  } else {
+    guess.assignments = {status_clause(status, targets, fails ? "failed" : "waiting", guess)};
+  }
   if (!values.unclassified.empty())
     guess.conditions.push_back(unclassified_note(status, values.unclassified));
   if (values.running.empty() || targets.empty()) return guess;
@@ -287,19 +302,17 @@ Guess guess_from_locks(const Candidate& candidate) {
   Guess guess;
   guess.doubts = {"no status column shows which rows are waiting, running or finished"};
   const StateColumn* const end = candidate.with_role({"finishedat", "completedat", "failedat"});
-  if (const StateColumn* const flag = candidate.with_role({"flag"})) {
-    guess.running = flag->sql;
-    guess.assignments = {flag->sql + " = false"};
-  }
+  const auto add = [&](const StateColumn& column, const std::string& running, const char* value) {
+    if (guess.running == edit_marker && !column.is_virtual) guess.running = running;
+    if (!column.is_generated) guess.assignments.push_back(column.sql + " = " + value);
+  };
+  if (const StateColumn* const flag = candidate.with_role({"flag"})) add(*flag, flag->sql, "false");
   for (const std::string_view role : {"lockedat", "reservedat", "claimedat", "pickedat", "lockedby",
                                       "reservedby", "claimedby", "pickedby", "startedat"}) {
     const StateColumn* const lock = candidate.with_role({role});
     if (lock == nullptr) continue;
-    if (guess.assignments.empty()) {
-      guess.running =
-          lock->sql + " IS NOT NULL" + (end == nullptr ? "" : " AND " + end->sql + " IS NULL");
-    }
-    guess.assignments.push_back(lock->sql + " = NULL");
+    add(*lock, lock->sql + " IS NOT NULL" + (end == nullptr ? "" : " AND " + end->sql + " IS NULL"),
+        "NULL");
   }
   return guess;
 }

@@ -14,9 +14,9 @@ namespace {
 constexpr auto sampling_limit = std::chrono::seconds(30);
 
 // For each column but the status and the key: its new value ("= ..."), or what speaks against the
-// guess. A plain name is in lower case, without separators. Without a waiting row, the defaults
-// show one.
-// In an empty table, only a column's name can raise a doubt. No value of a row leaves the server.
+// guess. Columns with the same doubt share one clause. A plain name is in lower case, without
+// separators. Without a waiting row, the defaults show one. In an empty table, only a column's name
+// can raise a doubt. No value of a row leaves the server.
 constexpr const char* comparison_expression = R"(
 WITH labels (status, waiting, running) AS (SELECT {1}::text, {2}::text, {3}::text),
 sample AS (
@@ -87,11 +87,15 @@ findings AS (
                     FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = atttypid
                     LEFT JOIN columns AS c ON c.attname = status AND c.type = atttypid
                    WHERE attrelid = conrelid) AS other (has_state, has_same_enum)
-   WHERE confrelid = {4} AND conrelid <> confrelid
+   WHERE confrelid = {4} AND conrelid <> confrelid AND conparentid = 0
      AND (waiting <> '' OR has_state OR has_same_enum OR conrelid::regclass::text ~* 'lock|lease')),
 texts AS (
-  SELECT name || ' ' || finding AS text, finding ~ '^=' AS is_assignment, is_minor
-    FROM findings WHERE finding IS NOT NULL ORDER BY attnum, name)
+  SELECT concat(CASE WHEN count(*) > 1 THEN 'each of ' END,
+                string_agg(name, ', ' ORDER BY attnum, name), ' ', finding) AS text,
+         finding ~ '^=' AS is_assignment, is_minor
+    FROM findings WHERE finding IS NOT NULL
+   GROUP BY finding, is_minor, CASE WHEN finding ~ '^=' THEN name END
+   ORDER BY min(attnum), min(name))
 SELECT json_build_object(
   'assignments', ARRAY(SELECT text FROM texts WHERE is_assignment),
   'doubts', ARRAY(SELECT text FROM texts WHERE NOT is_assignment AND NOT is_minor),
