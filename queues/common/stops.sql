@@ -345,12 +345,12 @@ END $$;
 
 -- How far a request has come. It is one statement, so that a requeue cannot pass for a finished job.
 CREATE OR REPLACE FUNCTION ql3_home.stop_progress(wanted uuid) RETURNS text
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 BEGIN
   RETURN (
     SELECT CASE WHEN s.outcome IS NOT NULL THEN s.outcome
-                WHEN attempt.listed IS NULL AND s.accepted_at IS NULL THEN 'cancelled'
-                WHEN attempt.listed IS NULL THEN 'finished'
+                WHEN job.has_ended AND s.accepted_at IS NULL THEN 'cancelled'
+                WHEN job.has_ended THEN 'finished'
                 WHEN i.ended_at IS NOT NULL THEN 'stopped'
                 WHEN s.accepted_at IS NOT NULL THEN 'stopping'
                 WHEN s.expires_at < clock_timestamp() THEN 'expired'
@@ -358,7 +358,12 @@ BEGIN
            END
       FROM ql3_home.stops AS s
       LEFT JOIN ql3_home.incarnations AS i ON i.id = s.incarnation,
-           ql3_home.stop_attempt(s.job_id, s.run_id, s.lost_at) AS attempt
+           ql3_home.stop_attempt(s.job_id, s.run_id, s.lost_at) AS attempt,
+           -- The source does not list a job during its crash delay, but its worker still has it.
+           LATERAL (SELECT CASE WHEN attempt.listed THEN false
+                                WHEN s.job_id IN (SELECT ql3_home.jobs_of(ARRAY[s.incarnation], '{}'))
+                                THEN s.job_id IN (SELECT id::text FROM ql3_home.source)
+                                ELSE true END) AS job (has_ended)
      WHERE s.request = wanted);
 END $$;
 

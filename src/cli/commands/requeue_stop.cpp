@@ -38,18 +38,26 @@ bool confirm_stop(const oncall::Job& job, const oncall::StopReply& plan,
                             to_text(options.grace), job.id));
 }
 
+std::optional<oncall::DelayedJob> crash_delay_of(const StopOptions& options) {
+  return oncall::find_delayed_job(oncall::queue_facts(), options.kind, options.id);
+}
+
 // The database decides when a request that was not taken expires.
-std::string await_stop(oncall::WorkerStop& stop, Milliseconds grace) {
+std::string await_stop(oncall::WorkerStop& stop, const StopOptions& options) {
   std::string state;
   Clock::Time since = BootClock::now();
   for (std::string next = "requested";; next = stop.progress()) {
+    // A crash delay can last for an hour. Up to revision 12, a preset takes it for the job's end.
+    const bool may_be_delayed = next == "stopped" || next == "finished" || next == "cancelled";
+    if (may_be_delayed && crash_delay_of(options)) return "stopped";
     if (next != "requested" && next != "stopping" && next != "stopped") return next;
     if (next != state) {
       state = next;
       since = BootClock::now();
       log::info("{}", oncall::stop_result_text(state));
     }
-    const Milliseconds limit = stop_step_limit + (state == "stopping" ? grace : Milliseconds(0));
+    const Milliseconds limit =
+        stop_step_limit + (state == "stopping" ? options.grace : Milliseconds(0));
     if (state != "requested" && BootClock::now() > since + limit) return state;
     std::this_thread::sleep_for(Milliseconds(250));
   }
@@ -64,9 +72,10 @@ void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
   std::string meaning = has_closed_run(reply, options)
                             ? "it was marked as failed, as --fail specifies"
                             : oncall::stop_result_text(reply.result);
-  if (reply.result == "stale") {
-    if (const auto delayed = oncall::find_delayed_job(oncall::queue_facts(), options.kind, job.id))
-      meaning = rejection_text(*delayed);
+  if (reply.result == "stale" || reply.result == "stopped") {
+    if (const auto delayed = crash_delay_of(options)) {
+      meaning = (reply.result == "stopped" ? meaning + ": " : "") + rejection_text(*delayed);
+    }
   }
   if (!options.database.json) {
     fmt::print("{} {}{}\n", printable(job.id), printable(reply.result),
@@ -98,7 +107,7 @@ int stop_worker_and_requeue(const StopOptions& options) {
   if (reply.result == "eligible" && confirm_stop(job, reply, options)) {
     try {
       reply = stop.request(options.reason, options.grace);
-      if (reply.result == "requested") reply.result = await_stop(stop, options.grace);
+      if (reply.result == "requested") reply.result = await_stop(stop, options);
     } catch (const StoreError& error) {
       if (reply.result == "requested" || error.in_doubt()) {
         reply.result = "in_doubt";

@@ -40,6 +40,8 @@ bool Job::is_left_for_operator() const {
   return code == "crash_loop" || code == "overrun" || code == "no_attempt_left";
 }
 
+bool Job::is_edited() const { return code_in(advice) == "edited"; }
+
 WorkerLabel label_worker(const std::string& identity) {
   const Worker worker = worker_of_columns(identity);
   const std::string& host = worker.wrapper_host.empty() ? own_host(worker) : worker.wrapper_host;
@@ -168,7 +170,7 @@ std::string summary_of(const Job& job) {
       "Job {} is {}: {}{}. It has run for {}.", name_of(job), job.state,
       only_wrapper ? "only the ql3 run wrapper of its worker is known to be running"
                    : meanings.at(job.state),
-      job.state == "parked" && job.was_alive() ? "; its worker was alive at the last check" : "",
+      job.state == "parked" && job.was_alive() ? "; " + rejection_text("alive", job) : "",
       age_text(job));
 }
 
@@ -199,6 +201,13 @@ std::vector<Suggestion> suggestions_for(const Job& job) {
   const bool has_live_worker = job.has_live_holder || !all.empty();
   if (job.state != "parked" && job.worker.facts.silence.awaits_result()) return all;
   if (job.state != "parked" && !job.worker.facts.silence.waits_for.empty()) return all;
+  if (job.state != "parked" && job.is_edited()) {
+    all.push_back({"If the worker that took the job has stopped, and the other only edits jobs",
+                   "requeue",
+                   {job.kind, job.id},
+                   {"--attempt", job.attempt, "--reason", "the worker has stopped", "--force"}});
+    return all;
+  }
   if (job.state == "alive" || (has_live_worker && job.state != "parked")) return all;
   if (job.state == "parked") {
     all.push_back({"To have it checked again",
@@ -225,6 +234,12 @@ std::string rejection_text(std::string_view result) {
   }
   if (result == "unchanged") return "it was in that state already";
   return {};
+}
+
+std::string rejection_text(std::string_view result, const Job& job) {
+  if (result == "alive" && job.is_edited())
+    return "a live worker has changed it, and may have taken it over";
+  return rejection_text(result);
 }
 
 }  // namespace ql3::cli::oncall

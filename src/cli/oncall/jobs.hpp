@@ -57,6 +57,8 @@ struct Job {
 
   // Its worker is dead, but it has reached a limit, and its table has no --fail.
   bool is_left_for_operator() const;
+  // Its only live holder did not take it, but has changed its row.
+  bool is_edited() const;
   bool was_alive() const { return has_live_holder || (needs_force && check_age); }
 };
 
@@ -89,6 +91,8 @@ Suggestion resume_suggestion(const std::string& kind);
 
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);
+// The same for a requeue of this job.
+std::string rejection_text(std::string_view result, const Job& job);
 
 // The code of a probe's reason, or an empty string.
 std::string reason_code_of(std::string_view reason);

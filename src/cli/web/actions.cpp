@@ -187,7 +187,7 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
   ActionReport report;
   for (const auto& [shown, result, problem] : results) {
     const std::string& id = shown.id;
-    const std::string rejection = problem.empty() ? oncall::rejection_text(result) : problem;
+    const std::string rejection = problem.empty() ? oncall::rejection_text(result, shown) : problem;
     if (result == "discarded") {
       report.add_discarded(values_of_unlisted(kind, id));
       continue;

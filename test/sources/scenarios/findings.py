@@ -1,6 +1,8 @@
 """What ql3 reports about second runs, edited jobs, declined requeues and queues without a worker."""
 
 import contextlib
+import re
+import shlex
 
 import truth
 from suite import needs_trigger, only, only_tables, scenario, until
@@ -34,6 +36,21 @@ def restarted_by_the_queue(site):
     site.sql(RESCUE[site.kind], id=site.ids["job"])
     site.hold("second", "job")
     site.has(checks(site, "fail").get("runs_twice", {}).get("text", ""), f"job {site.ids['job']} again", "doctor names the job")
+
+
+@scenario(only("graphile_worker", because="no other library uses up the attempts of a job that it replaces"), no_watcher=True)
+def replaced_job_is_no_timeout(site):
+    site.supervise()
+    site.add("replaced", "removed", "last")
+    site.sql("UPDATE graphile_worker._private_jobs SET key = payload ->> 'job', max_attempts = 2")
+    site.await_renewal(site.hold("first", "replaced", "removed", "last"))
+    site.sql("""SELECT graphile_worker.add_job('job', job_key := 'replaced', run_at := now() + interval '1 day');
+                SELECT graphile_worker.remove_job('removed')""")
+    site.same(checks(site, "fail"), {}, "doctor passes")
+    site.sql(RESCUE[site.kind], id=site.ids["last"])
+    site.hold("second", "last")
+    found = checks(site, "fail").get("runs_twice", {})
+    site.ok(f"job {site.ids['last']} again" in found.get("text", "") and not found["subject"], "a timeout before the last attempt still fails", str(found))
 
 
 # For tables without a trigger, as SET lists: what a take stores besides the statement of sessions.py, and the due time of a retry.
@@ -94,6 +111,26 @@ def live_job_is_edited(site):
     site.same(site.state("job"), "running", "the job stays")
     site.ql3("requeue", site.kind, site.ids["job"], "--force", "--reason", "r", "--yes")
     site.outcome.workers["worker"].kill()
+
+
+@scenario(only_tables, ci=["tasks"], no_watcher=True)
+def dead_workers_job_is_edited(site):
+    def commands():
+        return re.findall(r"^  ql3 (requeue .*--force.*)", site.ql3("explain", site.kind, site.ids["job"]), re.M)
+
+    site.supervise()
+    site.add("job")
+    taker, editor = SessionWorker(site), SessionWorker(site)
+    taker.take("job")
+    editor.edit("job")
+    site.same(commands(), [], "explain advises no --force while the job's worker is alive")
+    taker.die()
+    [command] = until(commands, "the advice")
+    refusal = site.ql3("requeue", site.kind, site.ids["job"], "--reason", "r", "--yes", codes=(1,))
+    site.ok("only edits jobs" in refusal and "was alive" not in refusal, "a requeue without --force states the condition", refusal)
+    site.ql3(*shlex.split(command), "--yes")
+    site.same(site.state("job"), "waiting", "the printed command requeues the job")
+    site.same(site.db.rows(f"SELECT FROM {site.own('stops')} WHERE starts_with(incarnation, %s)", editor.tag), [], "and does not stop the editor")
 
 
 def decline_requeue(site, *options):

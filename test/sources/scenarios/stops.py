@@ -113,3 +113,24 @@ def removed_bystander(site):
     site.stop_worker("hung", "0s").wait(DEADLINE)
     until(lambda: site.state("removed") != "running", "the other job's recovery")
     site.same(site.state("removed"), "failed", "it does not come back")
+
+
+@scenario(only("tasks", "tasks_no_trigger", because="the crash delay is the same for every table"), ci=["tasks"], no_watcher=True)
+def stopped_job_is_in_its_crash_delay(site):
+    def progress():
+        return site.db.value(f"SELECT {site.own('stop_progress')}(request) FROM {site.own('stops')} WHERE job_id IS NOT NULL")
+
+    site.supervise(attach=("--max-deaths", "20"))
+    site.hold("first", "job").kill()
+    site.await_state("job", "waiting")
+    records = site.own("attempts" if site.source.has_trigger else "requeued")
+    site.db.rows(f"UPDATE {records} SET deaths = 9; UPDATE {site.own('deaths')} SET deaths = 9")
+    site.await_renewal(site.hold("hung", "job", options=QUICK))
+    command = site.stop_worker("job", "0s")
+    site.same(command.wait(DEADLINE), 1, "the command does not wait for the delay")
+    result = command.output().splitlines()[-1]
+    site.ok(result.startswith(f"{site.ids['job']} stopped: ") and "is due in" in result, "it reports the stop, and when the job is due", result)
+    site.same(progress(), "stopped", "the preset reports the stop too")
+    site.sql("UPDATE tasks SET status = 'done'")
+    site.same(progress(), "finished", "unless the job has ended")
+    site.outcome.excused.add("jobs_handed_on")  # no worker has finished a job
