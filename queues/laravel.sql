@@ -38,29 +38,31 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;
 CREATE OR REPLACE FUNCTION ql3_home.lock_delay(job_id text, job_keys text[]) RETURNS interval
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  its_id bigint;
+  -- Most requeues meet no such lock at all, which a batch finds out once.
+  locks text := current_setting('ql3_cache.locks', true);
   job record;
 BEGIN
-  IF to_regclass('ql3_queue.cache_locks') IS NULL THEN
+  IF locks = 'none' THEN
     RETURN NULL;
+  ELSIF locks IS DISTINCT FROM 'some' THEN
+    locks := 'none';
+    -- Another role's table or view could run that role's code.
+    IF ql3_home.table_or_none('ql3_queue.cache_locks') = 'ql3_queue.cache_locks' THEN
+      PERFORM FROM ql3_queue.cache_locks WHERE strpos(key, 'laravel-queue-overlap:') > 0 LIMIT 1;
+      locks := CASE WHEN FOUND THEN 'some' ELSE 'none' END;
+    END IF;
+    IF set_config('ql3_cache.locks', locks, true) = 'none' THEN
+      RETURN NULL;
+    END IF;
   END IF;
-  -- Another role's table or view could run that role's code.
-  IF ql3_home.table_or_none('ql3_queue.cache_locks') <> 'ql3_queue.cache_locks' THEN
-    RETURN NULL;
-  END IF;
-  BEGIN
-    SELECT id INTO its_id FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
-    SELECT age(j.xmin) AS age, fields #>> '{data, commandName}' AS class,
-           least(j.reserved_at::bigint + 86400, (fields ->> 'retryUntil')::numeric) AS too_late
-      INTO job
-      FROM ql3_queue.jobs AS j, CAST(replace(j.payload::text, E'\\u0000', E'\\u0020') AS json) AS fields
-     WHERE j.id = its_id;
-    RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks
-             WHERE strpos(key, 'laravel-queue-overlap:' || job.class || ':') > 0
-               AND age(xmin) < job.age AND expiration < job.too_late);
-  EXCEPTION WHEN syntax_error_or_access_rule_violation OR data_exception THEN
-    RETURN NULL;  -- The table or the payload is not Laravel's, which must not keep the job from its requeue.
-  END;
+  SELECT id::bigint, replace(payload::text, E'\\u0000', E'\\u0020')::json AS fields, reserved_at::bigint + 86400 AS day_end
+    INTO job FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
+  RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks
+           WHERE strpos(key, (SELECT 'laravel-queue-overlap:' || (job.fields #>> '{data, commandName}') || ':')) > 0
+             AND age(xmin) < (SELECT age(j.xmin) FROM ql3_queue.jobs AS j WHERE j.id = job.id)
+             AND expiration < (SELECT least(job.day_end, (job.fields ->> 'retryUntil')::numeric)));
+EXCEPTION WHEN syntax_error_or_access_rule_violation OR data_exception THEN
+  RETURN NULL;  -- The table or the payload is not Laravel's, which must not keep the job from its requeue.
 END $$;
 
 CREATE OR REPLACE FUNCTION ql3_home.postpone(job_id text, job_keys text[], delay interval) RETURNS void
