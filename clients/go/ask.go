@@ -104,7 +104,11 @@ func sqlstate(err error) string {
 }
 
 // refused tells that the server has understood and won't do it, today or tomorrow. A standby (25006) may be a primary then.
+// A closed pool is as final.
 func refused(err error) bool {
+	if errors.Is(err, errPoolClosed) {
+		return true
+	}
 	state := sqlstate(err)
 	return state != "" && state != "25006" && strings.Contains("0A 22 25 28 3D 3F 42", state[:2])
 }

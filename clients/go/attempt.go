@@ -133,6 +133,11 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 				stored <- err // Retrying cannot help, and no caller waits.
 				return
 			}
+			if errors.Is(err, errPoolClosed) {
+				slog.WarnContext(ctx, "ql3: an outcome cannot be stored", "request", a.UID, "item", a.Item, "outcome", outcome, "error", err)
+				stored <- err
+				return
+			}
 			if try%50 == 0 { // the first, and then about once a minute
 				slog.WarnContext(ctx, "ql3: an outcome is not stored yet", "request", a.UID, "item", a.Item, "outcome", outcome, "error", err)
 			}

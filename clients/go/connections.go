@@ -3,6 +3,7 @@ package ql3
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/puddle/v2"
 )
 
 const (
@@ -20,18 +22,38 @@ const (
 // sparesInUse has a key for each stalled pool whose one spare connection is open.
 var sparesInUse sync.Map
 
+// errPoolClosed is final, because a closed pool never opens again.
+var errPoolClosed = errors.New("the pool is closed, and its kind allows no connection outside it")
+
 // connections lends one call of Once a connection for each statement.
 //
 // The pool can be unusable just when an outcome must be stored: its connections are all held by the callers of Once, they
-// lead to a former primary, or it was closed at shutdown. A spare connection outside the pool is used then.
+// lead to a former primary, or it was closed at shutdown. A spare connection outside the pool is used then, if
+// the pool allows one.
 type connections struct {
 	pool    *pgxpool.Pool
 	stalled atomic.Bool
 	bypass  atomic.Bool
 }
 
+// checkPool rejects a nil or zero pool, all of whose methods panic.
+func checkPool(pool *pgxpool.Pool) (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errors.New("the pool was not created by ql3.Open or by a constructor of pgxpool")
+		}
+	}()
+	pool.Stat()
+	return nil
+}
+
+// allowsSpare reports whether the pool's settings came from ParseConfig, which always sets a dialer. Those of a pool from
+// pgxpool.New2 are empty, and pgx.ConnectConfig panics on them. Its URL is no substitute, because that lacks the pool's TLS
+// and password providers, and pgx does not promise to keep the names that hold them.
+func (c *connections) allowsSpare() bool { return c.pool.Config().ConnConfig.DialFunc != nil }
+
 func (c *connections) distrustPool(cause error) {
-	if sqlstate(cause) == "25006" { // read_only_sql_transaction
+	if sqlstate(cause) == "25006" && c.allowsSpare() { // read_only_sql_transaction
 		c.bypass.Store(true)
 	}
 }
@@ -48,8 +70,11 @@ func (c *connections) acquire(ctx context.Context, limit time.Duration) (conn *p
 	defer stopWaiting()
 	reserved := make(chan bool, 1)
 	watchdog := time.AfterFunc(stallPoll, func() {
-		reserved <- c.reserveSpareIfStalled(waiting, patience)
-		stopWaiting()
+		stalled := c.allowsSpare() && c.reserveSpareIfStalled(waiting, patience)
+		reserved <- stalled
+		if stalled {
+			stopWaiting()
+		}
 	})
 	pooled, err := c.pool.Acquire(waiting)
 	stopWaiting()
@@ -64,7 +89,9 @@ func (c *connections) acquire(ctx context.Context, limit time.Duration) (conn *p
 	case err == nil:
 		unreserve()
 		return pooled.Conn().PgConn(), pooled.Release, nil
-	case ctx.Err() != nil:
+	case errors.Is(err, puddle.ErrClosedPool) && !c.allowsSpare():
+		return nil, nil, errPoolClosed
+	case ctx.Err() != nil || !c.allowsSpare():
 		unreserve()
 		return nil, nil, err
 	}

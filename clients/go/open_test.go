@@ -1,7 +1,10 @@
 package ql3
 
 import (
+	"crypto/x509"
 	"encoding/json"
+	"errors"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -22,6 +25,22 @@ func TestApplicationURLs(t *testing.T) {
 		} else if _, err := Open(t.Context(), c.URL); err == nil || !strings.Contains(err.Error(), c.Error) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", c.URL, err)
 		}
+	}
+}
+
+// Without a root certificate, verify-ca must not accept every certificate that a public authority has issued.
+func TestVerifyCAWithoutRootChecksTheHost(t *testing.T) {
+	other := httptest.NewTLSServer(nil) // Its certificate is for example.com.
+	other.Close()
+	t.Setenv("HOME", t.TempDir())
+	for host, isWrong := range map[string]bool{"example.com": false, "db.example.org": true} {
+		pool, err := Open(t.Context(), "postgres://app@"+host+"/app?sslmode=verify-ca")
+		if err != nil {
+			t.Fatal(err)
+		}
+		verify := pool.Config().ConnConfig.TLSConfig.VerifyPeerCertificate
+		pool.Close()
+		expect(t, errors.As(verify([][]byte{other.Certificate().Raw}, nil), new(x509.HostnameError)), isWrong)
 	}
 }
 

@@ -2,6 +2,7 @@ package ql3
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf16"
@@ -74,7 +75,14 @@ func decodeJSON(stored string, into any) error {
 	if !strings.HasPrefix(stored, jsonPrefix) {
 		stored = encodeJSON(stored)
 	}
-	return json.Unmarshal([]byte(strings.TrimPrefix(stored, jsonPrefix)), into)
+	document := []byte(strings.TrimPrefix(stored, jsonPrefix))
+	if err := json.Unmarshal(document, into); err != nil {
+		return err
+	}
+	if decoded, err := json.Marshal(into); err == nil && hasRounded(document, decoded) {
+		return errors.New("a number would be rounded")
+	}
+	return nil
 }
 
 // asciiDetail replaces a detail that the database's encoding rejects. A result loses nothing.
