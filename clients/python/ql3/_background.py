@@ -1,15 +1,19 @@
 """Timers and background threads. A call that finishes quickly on a pool starts no thread."""
 
+import asyncio
+import contextvars
 import logging
 import math
 import os
 import threading
 import time
-from concurrent.futures import Future
+import weakref
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Callable, TypeVar
 
 T = TypeVar("T")
 log = logging.getLogger("ql3")
+_workers: "weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, ThreadPoolExecutor]" = weakref.WeakKeyDictionary()
 
 
 def clock() -> float:
@@ -35,6 +39,18 @@ def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
             raise
         run()
     return future
+
+
+async def in_worker(work: Callable[[], T]) -> T:
+    """asyncio.to_thread() with threads of the client's own, which end when their event loop is collected.
+
+    Storing an outcome holds its thread for a whole outage, and the application needs the loop's default threads to resolve
+    host names. The number of threads is limited as theirs is, because each may open a connection.
+    """
+    loop = asyncio.get_running_loop()
+    if loop not in _workers:
+        _workers[loop] = ThreadPoolExecutor(thread_name_prefix="ql3")
+    return await loop.run_in_executor(_workers[loop], contextvars.copy_context().run, work)
 
 
 class Timers:
@@ -84,3 +100,4 @@ def after_fork(reset: Callable[[], object]) -> None:
 
 timers = Timers()
 after_fork(timers.reset)
+after_fork(_workers.clear)

@@ -1,6 +1,5 @@
 """Runs an action under an attempt, and decides its outcome however the call ends."""
 
-import asyncio
 import contextlib
 import inspect
 import os
@@ -11,7 +10,7 @@ from typing import Any, Callable, Optional, TypeVar
 
 from . import _nesting, _steps
 from ._attempt import Attempt, Outcome
-from ._background import clock, log, spawn, timers
+from ._background import clock, in_worker, log, spawn, timers
 from ._cleanup import cleanups
 from ._database import AsyncPooled, Database
 from ._deferred import find_unfinished
@@ -84,7 +83,7 @@ class Call:
     def _drive(self, steps: _steps.Steps[T]) -> Awaitable[T]:
         if isinstance(self.database, AsyncPooled):
             return _steps.run_async(steps, self.database.execute_async)
-        return asyncio.to_thread(_steps.run, steps, self.database.execute, lambda: self.over)
+        return in_worker(lambda: _steps.run(steps, self.database.execute, lambda: self.over))
 
     def _start(self) -> bool:
         """The last check before the action. A busy event loop may have delayed the caller since the permit arrived."""

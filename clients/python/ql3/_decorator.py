@@ -1,13 +1,13 @@
 """once() and once_or_raise() as decorators."""
 
 import functools
-import inspect
 import json
 from collections.abc import Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast, overload
 
 from ._deferred import is_async_action
 from ._result import Result
+from ._signature import signature_of
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec  # Type checkers bundle this module; Python 3.9 has no ParamSpec.
@@ -30,7 +30,7 @@ def _without_receiver(given: Mapping[str, Any]) -> Mapping[str, Any]:
 def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, function: Any) -> Any:
     if isinstance(function, (staticmethod, classmethod)):
         return type(function)(_wrap(once, request, item, arguments, function.__func__))
-    signature = inspect.signature(function)
+    signature = signature_of(function)
 
     @functools.wraps(function)
     def call(*args: Any, **kwargs: Any) -> Any:

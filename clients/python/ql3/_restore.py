@@ -16,6 +16,7 @@ from typing import Any, Callable, Union
 
 from ._encoding import as_json
 from ._models import is_pydantic_model
+from ._signature import signature_of
 
 _UNIONS = (Union, getattr(types, "UnionType", Union))  # X | Y requires Python 3.10
 _JSON_SCALARS = (type(None), bool, int, float, str)
@@ -31,7 +32,7 @@ def return_type(action: Any) -> Any:
         action = action.func
     try:
         # Only this annotation is evaluated. Those of the parameters may name types that only a type checker imports.
-        annotation = inspect.signature(action).return_annotation
+        annotation = signature_of(action).return_annotation
         function = inspect.unwrap(action if inspect.isroutine(action) else type(action).__call__)
         holder = types.SimpleNamespace(__annotations__={"return": annotation})
         hint = typing.get_type_hints(holder, getattr(function, "__globals__", {}))["return"]

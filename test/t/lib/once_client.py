@@ -42,7 +42,9 @@ def main(request, item, *command):
         result = once(connect, request=request, item=item, action="test", run=lambda: act(connect, request, item, command),
                       failed_on=(Declared,), **limits)
     except Declared as error:
-        outcome = "unknown" if hasattr(error, "__notes__") else "failed"
+        # Exceptions have notes from Python 3.11 on.
+        is_unknown = hasattr(error, "__notes__") if sys.version_info >= (3, 11) else os.environ.get("NESTED")
+        outcome = "unknown" if is_unknown else "failed"
         result = Result(outcome, outcome, str(error))
     except NotSent as error:
         result = Result("not_sent", "not_sent", str(error))

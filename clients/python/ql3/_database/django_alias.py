@@ -1,19 +1,35 @@
 """Connections with the settings of a Django database. The thread's own connection may be in atomic(), and is never used."""
 
+import asyncio
 import importlib
 import sys
 from typing import Any, Optional, Union
 
+from .._background import spawn
 from .loan import Loan
 from .pools import PsycopgPool
 from .routing import Pooled, Unpooled
 
 
+def _is_in_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
 def _obey_test_guard(connections: Any, alias: str) -> None:
     """Raises the test runner's error in a test that has no test database, where the alias names the real one."""
-    stand_in = connections.create_connection(alias)
-    stand_in.connect = lambda: None
-    stand_in.ensure_connection()  # Django and pytest-django replace this method. It must not run in an event loop.
+    def check() -> None:
+        stand_in = connections.create_connection(alias)
+        stand_in.connect = lambda: None
+        stand_in.ensure_connection()  # Django and pytest-django replace this method.
+
+    if _is_in_event_loop():  # Django forbids the method there. Skipping it would also skip the guard.
+        spawn(check).result()
+    else:
+        check()
 
 
 class _DjangoPool(PsycopgPool):
