@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Attempt, type Call } from "./attempt";
 import type { Row } from "./connection";
 import { checkRange, type Database, isTransient } from "./database";
+import { doubtAbout } from "./doubt";
 import { decodeResult, encodeArguments, encodeResult, isOmitted, isStorable } from "./encoding";
 import { Busy, Conflict, DECLARES, describe, Failed, FailedBefore, Halted, NotSent, OutcomeUnknown, ResultUnavailable } from "./errors";
 import type { Action, Key, OnceOptions } from "./types";
@@ -17,16 +18,6 @@ const OBSERVE = {
 
 function declaredOutcome(error: unknown): keyof typeof ERROR_OF_OUTCOME {
   return (error as NotSent | Failed | undefined)?.[DECLARES] ?? "unknown";
-}
-
-/** The status of an error response, as from fetch, axios, undici or node:http. */
-function errorStatusOf(value: unknown): number | undefined {
-  try {
-    const { status, statusCode = status, headers } = value as Record<string, unknown>;
-    return headers !== undefined && typeof statusCode === "number" && statusCode >= 400 ? statusCode : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function checkId(name: string, text: unknown): string {
@@ -99,11 +90,8 @@ async function perform(call: Call, attempt: Attempt, action: Action<unknown>, di
     throw new ERROR_OF_OUTCOME[outcome](describe(error), { cause: error });
   }
   clearInterval(heartbeat);
-  const status = errorStatusOf(value);
-  if (status !== undefined || value === false) {
-    const returned = status === undefined ? "false" : `HTTP ${status}`;
-    call.database.warn(`${call.key.join(" / ")} returned ${returned}, which is stored as a success; throw NotSent or Failed instead`);
-  }
+  const doubt = doubtAbout(value);
+  if (doubt) call.database.warn(`${call.key.join(" / ")} returned ${doubt.returned}, which is stored as a success; ${doubt.advice}`);
   const detail = encodeResult(discardsResult ? null : value);
   await withGrace(attempt.settle("succeeded", detail), signal);
   if (discardsResult) return undefined;

@@ -54,6 +54,32 @@ test("an error response is stored as a success, with a warning", async () => {
   client.close();
 });
 
+test("a returned error and pending promises cause a warning, and are stored as before", async () => {
+  const pending = new Promise(() => {});
+  const circular = [];
+  circular.push(circular);
+  const cases = [
+    [{ data: null, error: { statusCode: 429 } }, "{data: null, error}"],
+    [{ data: null, error: "throttled", headers: {} }, "{data: null, error}"],
+    [{ data: null, error: null }], [{ data: null }], [{ data: { id: 1 }, error: null }], [{ data: [], error: "partial" }], [{ error: 0.01 }],
+    [[1, pending], "an array of pending promises"],
+    [[[pending]], "an array of pending promises"],
+    [[{ then: never }], "an array of pending promises"],
+    [[Promise.resolve("{ <pending> }")]], [[]], [[null, undefined, { then: "later" }]], [circular], [{ get data() { return never(); } }],
+  ];
+  const warnings = [];
+  const client = new Ql3(DATABASE, { warn: (text) => warnings.push(/returned (.*), which/.exec(text)?.[1]) });
+  for (const [value, ...expected] of cases) {
+    await client.once(newKey(), () => value, { discardResult: true });
+    assert.deepEqual(warnings.splice(0), expected);
+  }
+  client.close();
+  const [returned, unfinished] = [newKey(), newKey()];
+  assert.deepEqual([await ql3.once(returned, () => cases[0][0]), await ql3.once(returned, never)], [cases[0][0], cases[0][0]]);
+  await ql3.once(unfinished, () => [pending]);
+  await assert.rejects(ql3.once(unfinished, never), { name: "ResultUnavailable", reason: "not_json" });
+});
+
 test("each status has its error", async () => {
   for (const [thrown, expected] of [[new NotSent(), NotSent], [new Failed(), Failed], [Object.create(null), OutcomeUnknown]]) {
     await assert.rejects(ql3.once(newKey(), () => Promise.reject(thrown)), (error) => error instanceof expected && error.cause === thrown);

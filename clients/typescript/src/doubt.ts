@@ -1,0 +1,37 @@
+// Return values that suggest that the action has not succeeded. They are still stored as a success, with a warning.
+import { inspect, types } from "node:util";
+
+const DECLARE = "throw NotSent or Failed instead";
+
+/** The status of an error response, as from fetch, axios, undici or node:http. */
+function errorStatusOf(value: object): number | undefined {
+  const { status, statusCode = status, headers } = value as Record<string, unknown>;
+  return headers !== undefined && typeof statusCode === "number" && statusCode >= 400 ? statusCode : undefined;
+}
+
+/** The SDKs of Resend and Supabase return their errors in this form. */
+function isReturnedError(value: object): boolean {
+  const { data, error } = value as Record<string, unknown>;
+  return data === null && error !== null && error !== undefined;
+}
+
+/** Never calls `then`, which would hide an unhandled rejection, or start a lazy query. So any other thenable counts as pending. */
+function isPending(value: unknown): boolean {
+  if (types.isPromise(value)) return /^[^{]*\{\s*<pending>/.test(inspect(value, { depth: 0, customInspect: false, colors: false }));
+  return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === "function";
+}
+
+/** Never throws, because a success must be stored whatever the action returned. */
+export function doubtAbout(value: unknown): { returned: string; advice: string } | undefined {
+  if (value === false) return { returned: "false", advice: DECLARE };
+  if (typeof value !== "object" || value === null) return undefined;
+  try {
+    const status = errorStatusOf(value);
+    if (status !== undefined) return { returned: `HTTP ${status}`, advice: DECLARE };
+    if (isReturnedError(value)) return { returned: "{data: null, error}", advice: DECLARE };
+    const isUnfinished = Array.isArray(value) && value.flat(Infinity).some(isPending);
+    return isUnfinished ? { returned: "an array of pending promises", advice: "await them inside the action" } : undefined;
+  } catch {
+    return undefined;
+  }
+}
