@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"ql3.invalid/ql3"
@@ -17,8 +18,12 @@ import (
 var temporary = []int{401, 403, 429}
 var rejected = []int{400, 402, 404, 405, 413, 415, 422}
 
-// The client follows no redirect, because the result of a second request says nothing about the first.
-var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+// The client sends each request once, because the result of a second one says nothing about the first. So it follows no redirect,
+// and reuses no connection: if a reused one breaks, net/http resends a GET, or any request that has an Idempotency-Key.
+var client = &http.Client{
+	Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSHandshakeTimeout: 10 * time.Second},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
 
 type reconciler struct {
 	api *apiServer
