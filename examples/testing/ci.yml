@@ -5,6 +5,8 @@ jobs:
   tests:
     runs-on: ubuntu-latest
     container: debian:12
+    env:
+      LANG: C.UTF-8  # without a locale, the server's encoding would be SQL_ASCII
     steps:
       - run: apt-get update && apt-get install -y git make python3-psycopg python3-pytest-xdist
       - uses: actions/checkout@v4
