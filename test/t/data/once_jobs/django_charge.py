@@ -4,7 +4,7 @@ import time
 
 import django
 import ql3
-from django_tasks import task
+from django_jobs import task
 
 django.setup()
 
