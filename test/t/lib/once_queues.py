@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 from once_mail import Http, MailServer, Smtp
-from pip_packages import install
+from pip_packages import OTHER_VERSIONS, install
 from tap import DEADLINE, ROOT, Throwaway, until
 from typescript import install_client
 from wrapped import ENVIRONMENT, PROGRAM, SCRATCH, Logged, Session, dsn_of
@@ -233,7 +233,7 @@ class DjangoTasks(Queue):
           FROM django_tasks_database_dbtaskresult WHERE exception_class_path !~ 'Busy|NotSent' ORDER BY enqueued_at"""
 
     def prepare(self):
-        self.use_packages(install("once-frameworks", *FRAMEWORKS))
+        self.use_packages(OTHER_VERSIONS or install("once-frameworks", *FRAMEWORKS))
         mail = self.folder / "mail.py"
         mail.write_text(mail.read_text().replace('os.environ["DATABASE_URL"]', '"default"'))
         self.environment["DJANGO_SETTINGS_MODULE"] = "django_settings"

@@ -1,10 +1,14 @@
 """Installs packages that a test needs into build/tools, once."""
 
+import os
 import pathlib
 import subprocess
 import sys
 
 from tap import DEADLINE, ROOT
+
+# A directory of libraries that test/t/once_versions has installed in place of the pinned ones.
+OTHER_VERSIONS = os.environ.get("ONCE_LIBRARIES")
 
 
 def install(name, *requirements):
@@ -20,6 +24,6 @@ def install(name, *requirements):
 
 def use_application_libraries():
     """Makes the libraries that the Python client supports importable."""
-    sys.path[:0] = [f"{ROOT}/clients/python", install(
+    sys.path[:0] = [f"{ROOT}/clients/python", OTHER_VERSIONS or install(
         "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.10", "asyncpg==0.32.0",
         "django==5.2.20", "starlette==1.11.2", "pydantic==2.14.4")]
