@@ -61,7 +61,7 @@ function readTlsFile(given: string | undefined, defaultName: string): Buffer | u
 }
 
 /** The TLS settings to try, in order. */
-function tlsChoices(settings: Settings): (ConnectionOptions | false)[] {
+function tlsChoices(settings: Settings, host?: string): (ConnectionOptions | false)[] {
   const usesSystemRoots = settings.sslrootcert === "system";
   // pg cannot insist on channel binding, so the certificate must identify the server instead.
   const mustVerify = usesSystemRoots || settings.channel_binding === "require";
@@ -72,6 +72,7 @@ function tlsChoices(settings: Settings): (ConnectionOptions | false)[] {
   if (mode === "disable") return [false];
   const ca = usesSystemRoots ? undefined : readTlsFile(settings.sslrootcert, "root.crt");
   const tls: ConnectionOptions = {
+    host, // Without it, older versions of pg check an IP address's certificate against the name localhost.
     ca,
     crl: readTlsFile(settings.sslcrl, "root.crl"),
     cert: readTlsFile(settings.sslcert, "postgresql.crt"),
@@ -117,7 +118,7 @@ export function connector(settings: Settings): () => Promise<Connection> {
     let failure: unknown;
     for (const server of [...servers]) {
       // The files are read again, because certificates are rotated.
-      for (const ssl of server.host.startsWith("/") ? [false] : tlsChoices(settings)) {
+      for (const ssl of server.host.startsWith("/") ? [false] : tlsChoices(settings, server.host)) {
         const connection = new Connection({ ...shared, ...server, ssl });
         try {
           await connection.open();
