@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import pg from "pg";
 import { Busy, Conflict, Failed, NotSent, OutcomeUnknown, Ql3, SourceUnreadable } from "ql3-client";
 import { parseSettings } from "../dist/url.js";
@@ -13,7 +13,6 @@ const quiet = { warn() {} };
 const ql3 = new Ql3(DATABASE, quiet);
 const admin = new pg.Client(ADMIN);
 await admin.connect();
-after(() => admin.end());
 
 const newKey = () => ({ request: randomUUID(), item: "card", action: "charge" });
 const never = () => assert.fail("the action ran");
@@ -165,7 +164,8 @@ test("TLS is as strict as the URL asks", async () => {
     assert.rejects(call("127.0.0.1", query, { deadlineSeconds: 1 }), NotSent, query)));
 });
 
-test("recover requeues only the jobs whose probe says not_running in time", async () => {
+// The tests run in order. Early releases of Node.js 20 call after() only once no connection is left.
+await test("recover requeues only the jobs whose probe says not_running in time", async () => {
   const probes = {
     alive: () => "running",
     dead: async () => "not_running",
@@ -185,3 +185,4 @@ test("recover requeues only the jobs whose probe says not_running in time", asyn
   await assert.rejects(ql3.recover("job", never), SourceUnreadable);
   await admin.query("ALTER VIEW lost_jobs RENAME gone TO lost_at");
 });
+await admin.end();
