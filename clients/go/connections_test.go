@@ -25,6 +25,7 @@ func TestNew2PoolIsAwaited(t *testing.T) {
 	pool, request := openNew2Pool(t, pgxpool.Options{}), newRequest()
 	held, err := pool.Acquire(t.Context())
 	expect(t, err, nil)
+	defer held.Release() // After a panic, closing the pool would wait for it.
 	impatient := request
 	impatient.Deadline = 2 * stallTime
 	result, _ := Once(t.Context(), pool, impatient, returning("early", nil))
