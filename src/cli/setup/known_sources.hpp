@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/queue_db/registration.hpp"
+#include "cli/presets/queue.hpp"
 
 namespace ql3::cli::watch {
 
@@ -19,5 +20,8 @@ std::vector<SourceName> known_sources(Connection& queue, const std::set<std::str
 // The registration has a preset's documented names, which watchers of 1.1.0 expect. They are slower
 // than the objects behind them, and schema tools drop them.
 void bypass_aliases(Connection& connection, std::vector<SourceName>& sources);
+
+// The names under which a preset's queue is registered.
+SourceName source_name_of(const presets::Queue& queue, bool is_for_wrappers);
 
 }  // namespace ql3::cli::watch
