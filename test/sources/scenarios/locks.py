@@ -139,3 +139,18 @@ def slot_covers_the_next_attempt(site):
         site.await_state(job, "waiting")
     site.same(site.sql("SELECT key, value, expires_at >= '2030-01-01 00:02', expires_at = '2030-01-01' FROM solid_queue_semaphores ORDER BY key"),
               [("other", 0, False, True), ("own", 0, True, False)], "the job keeps its slot, which gains the lost attempt's time")
+
+
+@scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
+def locked_slot_delays_no_requeue(site):
+    site.supervise()
+    victim = site.hold("victim", "limited", "unlimited")
+    site.sql("""UPDATE solid_queue_jobs SET concurrency_key = 'own' WHERE arguments = 'limited';
+                INSERT INTO solid_queue_semaphores VALUES ('own', 0, '2030-01-01')""")
+    enqueuer = site.connect()
+    enqueuer.rows("BEGIN; SELECT FROM solid_queue_semaphores FOR UPDATE")
+    victim.kill()
+    for job in ("limited", "unlimited"):
+        site.await_state(job, "waiting")
+    site.same(site.sql("SELECT value FROM solid_queue_semaphores"), [(0,)], "both jobs are requeued while an enqueuer has the slot's row")
+    enqueuer.rows("ROLLBACK")
