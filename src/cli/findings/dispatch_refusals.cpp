@@ -39,12 +39,12 @@ struct CallerSetting {
   const char* name;
   const char* refused_values;  // a regular expression
   bool warns_of_some;          // otherwise such a login is usually a person's or a tool's
-  bool can_be_overridden;      // by the options of any login's connection
+  bool is_often_overridden;    // by the options of the callers' URL
 };
 
 constexpr std::array<CallerSetting, 3> caller_settings = {
     {{"default_transaction_isolation", "^(serializable|repeatable)", true, true},
-     {"default_transaction_read_only", "^(on|t|y|1)", false, true},
+     {"default_transaction_read_only", "^(on|t|y|1)", false, false},
      {"session_replication_role", "^(replica|local)", false, false}}};
 
 // Whether the session's role has the profile runtime for dispatch. ql3_kinds() raises an error for
@@ -70,7 +70,7 @@ std::optional<Finding> refused_callers_finding(Connection& control, const Caller
   if (!callers.has("roles") || (has_other_caller && !setting.warns_of_some)) return std::nullopt;
   const std::string roles = callers.text("roles");
   // Only this session shows what its connection has made of the stored setting.
-  const bool is_certain = callers.flag("includes_own_login") || !setting.can_be_overridden;
+  const bool is_certain = callers.flag("includes_own_login") || !setting.is_often_overridden;
   Finding finding =
       (is_certain && !has_other_caller ? failure : warning)(
           "dispatch_refused",
