@@ -67,8 +67,10 @@ void PipeReaders::prepare_stop(const std::vector<ProcessEntry>& orphans,
   for (const ProcessEntry& orphan : orphans) {
     if (!decided_.insert(orphan.name).second) continue;
     const std::optional<PipeId> input = pipe_at(orphan.name, STDIN_FILENO);
-    if (input && pipes_.contains(*input)) readers_.emplace(orphan.name, *input);
+    if (input && pipes_.contains(*input) && !pipes_.at(*input).reader_gets_signal)
+      readers_.emplace(orphan.name, *input);
   }
+  if (new_orphans.size() > 1) hold_other_inputs(new_orphans);
 }
 
 void PipeReaders::hold(const std::string& writer, int descriptor, PipeId pipe) {
@@ -120,6 +122,26 @@ void PipeReaders::hold_redirected_outputs(const std::vector<ProcessEntry>& tree,
     for (const auto& [pipe, descriptor] :
          pipes_written_by(entry.name).value_or(std::map<PipeId, int>())) {
       writers.try_emplace(pipe, entry.name, descriptor);
+    }
+  }
+}
+
+// In "export -f >(upload)" and "upload <fifo & export fifo", the writer has the pipe on another
+// descriptor, and may be the younger one. So may a program that has only inherited a worker's pipe.
+// Such a reader therefore gets the signal, but not the end of its input before that.
+void PipeReaders::hold_other_inputs(const std::set<std::string>& orphans) {
+  std::set<PipeId> inputs;
+  for (const std::string& orphan : orphans) {
+    const std::optional<PipeId> input = pipe_at(orphan, STDIN_FILENO);
+    if (input && !pipes_.contains(*input)) inputs.insert(*input);
+  }
+  if (inputs.empty()) return;
+  for (const std::string& orphan : orphans) {
+    for (const auto& [pipe, descriptor] :
+         pipes_written_by(orphan).value_or(std::map<PipeId, int>())) {
+      if (!inputs.contains(pipe)) continue;
+      hold(orphan, descriptor, pipe);
+      if (pipes_.contains(pipe)) pipes_.at(pipe).reader_gets_signal = true;
     }
   }
 }

@@ -39,12 +39,14 @@ class PipeReaders {
   struct Link {
     Descriptor write_end;  // not open while no writer is an orphan
     std::optional<Clock::Time> closes_at;
+    bool reader_gets_signal = false;
   };
 
   void hold(const std::string& writer, int descriptor, PipeId pipe);
   void find_links(const std::vector<ProcessEntry>& tree, const std::set<std::string>& orphans);
   void hold_redirected_outputs(const std::vector<ProcessEntry>& tree,
                                const std::set<std::string>& orphans);
+  void hold_other_inputs(const std::set<std::string>& orphans);
   std::set<PipeId> fed_pipes(const std::vector<ProcessEntry>& tree) const;
 
   std::map<PipeId, Link> pipes_;
