@@ -127,7 +127,8 @@ std::vector<TopLine> TopModel::head(int width) const {
   int untitled = 0;
   for (const findings::Finding& problem : snapshot_.report.attention()) {
     // The counts and the rows show the others.
-    if (problem.check == "crash_loop" || (problem.title.empty() && ++untitled <= 2))
+    const bool has_no_row = problem.check == "crash_loop" || problem.check == "lost_permit";
+    if (has_no_row || (problem.title.empty() && ++untitled <= 2))
       say(problem.heading() + ": " + problem.text, TopLine::Look::alarm);
     // One line for the first host, because the rows need the room.
     if (problem.remedy && !std::exchange(has_remedy, true))
