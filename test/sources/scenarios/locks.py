@@ -119,8 +119,12 @@ def recipe_delays_the_requeue(site):
     site.supervise()
     site.ql3(*shlex.split(re.search(rf"^    ql3 (setup {selection} .*)", section, re.M)[1]), "--yes")
     before = site.db.value("SELECT now()")
-    site.hold("victim", "job").kill()
+    victim = site.hold("victim", "job")
+    site.add("other")
+    others_start = site.sql(due, id=site.ids["other"])
+    victim.kill()
     site.await_state("job", "waiting")
+    site.same(site.sql(due, id=site.ids["other"]), others_start, "another job is not delayed")
     [(start,)] = site.sql(due, id=site.ids["job"])
     # Two of the tables store whole seconds.
     site.ok((start - before).total_seconds() > seconds - 1 and (start - site.db.value("SELECT now()")).total_seconds() < seconds + 1,
