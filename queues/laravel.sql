@@ -57,6 +57,11 @@ BEGIN
   END IF;
   SELECT id::bigint, replace(payload::text, E'\\u0000', E'\\u0020')::json AS fields, reserved_at::bigint + 86400 AS day_end
     INTO job FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
+  -- All listeners share one of Laravel's own classes, and so do all mails. Their middleware is in the payload, unless that is encrypted.
+  IF starts_with(job.fields #>> '{data, commandName}', E'Illuminate\\') AND starts_with(job.fields #>> '{data, command}', 'O:')
+     AND strpos(job.fields #>> '{data, command}', 'WithoutOverlapping') = 0 THEN
+    RETURN NULL;
+  END IF;
   RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks
            WHERE strpos(key, (SELECT 'laravel-queue-overlap:' || (job.fields #>> '{data, commandName}') || ':')) > 0
              AND age(xmin) < (SELECT age(j.xmin) FROM ql3_queue.jobs AS j WHERE j.id = job.id)
@@ -72,5 +77,9 @@ DECLARE
   ql3_start constant bigint := ceil(date_part('epoch', now() + delay));
 BEGIN
   PERFORM ql3_home.enter_owner_path();
-  UPDATE ql3_queue.jobs SET available_at = ql3_start WHERE id = ql3_id AND available_at < ql3_start;
+  -- The delay is that of lock_delay. The user's --then has run since, and may have deleted the lock.
+  UPDATE ql3_queue.jobs SET available_at = ql3_start WHERE id = ql3_id AND available_at < ql3_start
+     AND EXISTS (SELECT FROM ql3_queue.cache_locks AS ql3_lock
+                  WHERE pg_catalog.strpos(ql3_lock.key, 'laravel-queue-overlap:') > 0
+                    AND ql3_lock.expiration BETWEEN ql3_start - 1 AND ql3_start);
 END $$;

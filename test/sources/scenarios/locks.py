@@ -29,13 +29,16 @@ def lock(site, key, seconds):
     site.db.rows(f"INSERT INTO cache_locks VALUES (%s, 'other', {NOW} + %s)", key, seconds)
 
 
-def reserve(site, *jobs):
-    """Gives each job its own class. Returns a session that has taken them."""
+def reserve(site, *jobs, commands=None):
+    """Gives each job its own class, or the class and the serialized object in `commands`. Returns a session that has taken them."""
     worker = SessionWorker(site)
     for job in jobs:
         site.add(job)
         site.db.rows("UPDATE jobs SET payload = jsonb_set(payload::jsonb, '{data, commandName}', to_jsonb(%s::text)) WHERE id = %s",
                      f"App\\{job}", site.ids[job])
+        if commands:
+            site.db.rows("UPDATE jobs SET payload = payload::jsonb || jsonb_build_object('data', jsonb_build_object('commandName', %s, 'command', %s))"
+                         " WHERE id = %s", *commands[job], site.ids[job])
         if job == "beyond_retry_until":
             site.db.rows(f"UPDATE jobs SET payload = payload::jsonb || jsonb_build_object('retryUntil', {NOW} + 300) WHERE id = %s", site.ids[job])
         worker.write(job, f"reserved_at = {NOW}, attempts = 1")
@@ -89,6 +92,29 @@ def job_waits_for_no_other_lock(site):
         worker = reserve(site, job)
         site.admin.rows(f"INSERT INTO cache_locks VALUES (%s, 'other', {NOW} + 600); {change}", f"{OVERLAP}App\\{job}:9")
         site.same(delayed_jobs(site, worker), set(), f"{job}: the job is requeued at once")
+
+
+@scenario(LARAVEL, no_watcher=True)
+def listener_waits_only_with_the_middleware(site):
+    listener = r"Illuminate\Events\CallQueuedListener"
+    site.sql(CACHE)
+    site.supervise()
+    worker = reserve(site, "plain", "exclusive", commands={
+        "plain": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:0:{{}}}}'),
+        "exclusive": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:18:"WithoutOverlapping":0:{{}}}}}}')})
+    lock(site, f"{OVERLAP}{listener}:9", 600)
+    site.same(delayed_jobs(site, worker), {"exclusive"}, "a listener without the middleware waits for no other's lock")
+
+
+@scenario(LARAVEL, only("no_watcher", because="the statement is a setup"), no_watcher=True)
+def job_waits_for_no_deleted_lock(site):
+    site.sql(CACHE)
+    site.supervise()
+    site.set_up("--kind", site.kind, "--then", "DELETE FROM public.cache_locks WHERE key LIKE '%freed:9'")
+    worker = reserve(site, "freed", "kept")
+    lock(site, OVERLAP + r"App\freed:9", 600)
+    lock(site, OVERLAP + r"App\kept:9", 900)
+    site.same(delayed_jobs(site, worker), {"kept"}, "a job whose lock --then has deleted is due at once")
 
 
 @scenario(LARAVEL, only("no_watcher", because="nothing is recovered"), no_watcher=True)
