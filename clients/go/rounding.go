@@ -13,19 +13,25 @@ type number struct {
 	digits string
 }
 
+// A float64 is written with at most this many digits.
+const floatDigits = 17
+
 // hasRounded compares a stored document with the encoding of the value that was decoded from it. A number was rounded if it
 // has been replaced by a close one. One that is merely missing belongs to a field that the type does not have.
 func hasRounded(stored, decoded []byte) bool {
-	surplus := map[number]int{}
-	for _, n := range numbersIn(stored) {
+	surplus, exact := map[number]int{}, map[number]bool{}
+	for _, text := range numbersIn(stored) {
+		n := numberOf(text)
 		surplus[n]--
+		// A shorter fraction is a float already, which its type may spell or convert in its own way.
+		exact[n] = exact[n] || !strings.ContainsAny(text.String(), ".eE") || len(n.digits) > floatDigits
 	}
-	for _, n := range numbersIn(decoded) {
-		surplus[n]++
+	for _, text := range numbersIn(decoded) {
+		surplus[numberOf(text)]++
 	}
 	missing := map[float32]bool{}
 	for n, count := range surplus {
-		if count < 0 {
+		if count < 0 && exact[n] {
 			missing[n.coarse] = true
 		}
 	}
@@ -37,7 +43,21 @@ func hasRounded(stored, decoded []byte) bool {
 	return false
 }
 
-func numbersIn(document []byte) (found []number) {
+// encodeAgain returns nothing for a value that cannot be encoded. Its MarshalJSON may need a field that was never stored,
+// and panic without it.
+func encodeAgain(value any) (document []byte) {
+	defer func() { _ = recover() }()
+	document, _ = json.Marshal(value)
+	return document
+}
+
+func numberOf(text json.Number) number {
+	value, _ := text.Float64() // infinite if it is out of range
+	mantissa, _, _ := strings.Cut(strings.ToLower(text.String()), "e")
+	return number{float32(value), strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")}
+}
+
+func numbersIn(document []byte) (found []json.Number) {
 	decoder := json.NewDecoder(bytes.NewReader(document))
 	decoder.UseNumber()
 	for {
@@ -46,9 +66,7 @@ func numbersIn(document []byte) (found []number) {
 			return found
 		}
 		if text, ok := token.(json.Number); ok {
-			value, _ := text.Float64() // infinite if it is out of range
-			mantissa, _, _ := strings.Cut(strings.ToLower(text.String()), "e")
-			found = append(found, number{float32(value), strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")})
+			found = append(found, text)
 		}
 	}
 }

@@ -37,5 +37,17 @@ func TestRepeatKeepsWholeNumbers(t *testing.T) {
 	expect(t, repeatAs[map[string]uint64](t, `{"id": 18446744073709551615}`), "")
 	expect(t, repeatAs[[]json.Number](t, `[1326871429185310721, 1e999]`), "")
 	expect(t, repeatAs[float32](t, `0.1`), "")
+	expect(t, repeatAs[map[string]any](t, `{"price": 19.989999999999998}`), "")
 	expect(t, repeatAs[struct{ Cents, Added int }](t, `{"cents": 1200, "dropped": 1326871429185310721}`), "")
+}
+
+type linkedReceipt struct {
+	ID   string
+	link *string
+}
+
+func (r linkedReceipt) MarshalJSON() ([]byte, error) { return json.Marshal(r.ID + *r.link) }
+
+func TestRepeatSurvivesMarshalJSON(t *testing.T) {
+	expect(t, repeatAs[linkedReceipt](t, `{"ID": "ch_71"}`), "")
 }

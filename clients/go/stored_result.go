@@ -79,7 +79,7 @@ func decodeJSON(stored string, into any) error {
 	if err := json.Unmarshal(document, into); err != nil {
 		return err
 	}
-	if decoded, err := json.Marshal(into); err == nil && hasRounded(document, decoded) {
+	if hasRounded(document, encodeAgain(into)) {
 		return errors.New("a number would be rounded")
 	}
 	return nil
