@@ -49,7 +49,9 @@ async def in_worker(work: Callable[[], T]) -> T:
     """
     loop = asyncio.get_running_loop()
     if loop not in _workers:
-        _workers[loop] = ThreadPoolExecutor(thread_name_prefix="ql3")
+        # An application may have chosen that number, which asyncio does not publish. None selects the default.
+        threads = getattr(getattr(loop, "_default_executor", None), "_max_workers", None)
+        _workers[loop] = ThreadPoolExecutor(threads, thread_name_prefix="ql3")
     return await loop.run_in_executor(_workers[loop], contextvars.copy_context().run, work)
 
 
