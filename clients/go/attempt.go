@@ -52,7 +52,7 @@ func (a attempt) claim(ctx context.Context) (v verdict, err error) {
 			return v, nil
 		}
 		doubt = doubt || !errors.Is(err, errNoConnection) && !refused(err)
-		if refused(err) || !pause(ctx, try) {
+		if refused(err) || !pause(ctx, try, err) {
 			if doubt { // The claim may have been recorded, and would block the item.
 				err = errors.Join(err, a.keep(ctx, "not_sent", "the claim was not confirmed"))
 			}
@@ -144,7 +144,7 @@ func (a attempt) keep(ctx context.Context, outcome, detail string) error {
 			if strings.HasPrefix(sqlstate(err), "22") { // no outcome is lost for its text
 				detail = asciiDetail(outcome, detail)
 			}
-			pause(context.WithoutCancel(ctx), try)
+			pause(context.WithoutCancel(ctx), try, err)
 		}
 	}()
 	select {

@@ -38,7 +38,7 @@ func (a attempt) replay(ctx context.Context, result JSONResult) (JSONResult, str
 	var stored, isResult string
 	for try := 0; ; try++ {
 		err := a.ask(ctx, answerLimit, []*string{&stored, &isResult}, observe, a.UID, a.Item)
-		if err == nil || refused(err) || !pause(ctx, try) {
+		if err == nil || refused(err) || !pause(ctx, try, err) {
 			break
 		}
 	}

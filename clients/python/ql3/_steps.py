@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Generator
 from typing import Any, Callable, Optional, TypeVar, Union, cast
 
 from ._background import clock, log
-from ._database.query import REPLY_TIMEOUT, Query, Row, is_transient
+from ._database.query import REPLY_TIMEOUT, Query, Row, has_lost_session, is_transient
 
 T = TypeVar("T")
 Step = Union[Query, float]  # a float is a pause in seconds
@@ -49,16 +49,20 @@ async def run_async(steps: Steps[T], execute: Callable[[Query], Awaitable[Row]])
 
 def retry(sql: str, *values: Optional[str], until: float) -> Steps[Row]:
     """Repeats an idempotent statement until it is answered. Raises the last error at `until`."""
-    pause, logged = 0.05, ""
+    backoff, quick_tries, logged = 0.05, 500, ""
     while True:
         try:
             row: Row = yield Query(sql, values, max(0.1, min(REPLY_TIMEOUT, until - clock())))
             return row
         except Exception as error:
+            # After an update of the extension, the server ends each of a pooler's old sessions at its next call. There can be hundreds.
+            if has_lost_session(error) and quick_tries > 0:
+                pause, quick_tries = 0.01, quick_tries - 1
+            else:
+                pause, backoff = backoff, min(2 * backoff, 5)
             if not is_transient(error) or clock() + pause >= until:
                 raise
             if logged != str(error):
                 log.warning("database request failed, retrying: %s", error)
             logged = str(error)
         yield pause * random.uniform(0.5, 1)
-        pause = min(2 * pause, 5)

@@ -58,10 +58,14 @@ export class Database {
 
   /** Repeats an idempotent statement. Throws its last error at `until`, or once the signal is aborted. */
   async retry(statement: Statement, values: unknown[], until: number, signal?: AbortSignal): Promise<Row[]> {
-    for (let pause = 50; ; pause = Math.min(2 * pause, 2000)) {
+    for (let backoff = 50, tries = 0; ; tries++) {
+      let pause = backoff;
       try {
         return await this.query(statement, values, until);
       } catch (error) {
+        // After an update of the extension, the server ends each of a pooler's old sessions at its next call. There can be hundreds.
+        if (sqlstateOf(error) === "57P01" && tries < 500) pause = 10;
+        else backoff = Math.min(2 * backoff, 2000);
         if (!isTransient(error) || signal?.aborted || performance.now() + pause >= until) throw error;
         const failure = describe(error);
         if (failure !== this.#lastFailure) this.warn(`database request failed, retrying: ${failure}`);

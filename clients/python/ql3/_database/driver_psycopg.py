@@ -12,7 +12,7 @@ from collections.abc import Generator
 from typing import Any
 
 from .._background import clock
-from .query import UNCONFIRMED_COMMIT, Query, Row, Unconfirmed
+from .query import UNCONFIRMED_COMMIT, Disconnected, Query, Row, Unconfirmed
 
 _IDLE = 0  # PQTRANS_IDLE
 _TUPLES_OK = 2  # PGRES_TUPLES_OK
@@ -46,6 +46,10 @@ def _exchange(connection: Any, query: Query, row: Row) -> Generator[bool, None, 
             if (result := pgconn.get_result()) is None:
                 break
             results.append(result)
+    except Exception as failure:
+        if not connection.closed:
+            raise
+        raise Disconnected(str(failure)) from failure
     finally:
         connection.remove_notice_handler(on_notice)
 

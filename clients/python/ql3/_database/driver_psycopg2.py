@@ -7,7 +7,7 @@ import socket
 from typing import Any
 
 from .._background import clock, timers
-from .query import Query, Row, Unconfirmed, as_text
+from .query import Disconnected, Query, Row, Unconfirmed, as_text
 
 
 @functools.cache
@@ -38,7 +38,7 @@ def execute(connection: Any, query: Query, until: float) -> Row:
         problems += [text for text in connection.notices if not text.startswith(("DEBUG", "LOG", "INFO", "NOTICE"))]
     except Exception as error:
         if connection.closed:
-            raise Unconfirmed(problems[0] if problems else str(error)) from error
+            raise (Unconfirmed(problems[0]) if problems else Disconnected(str(error))) from error
         raise
     finally:
         try:

@@ -21,6 +21,10 @@ class Unconfirmed(Exception):
     """The statement may or may not have been committed."""
 
 
+class Disconnected(Unconfirmed):
+    """The connection was closed during the statement, and the driver does not say why."""
+
+
 def as_text(value: object) -> Optional[str]:
     if isinstance(value, bool):
         return "t" if value else "f"
@@ -39,6 +43,11 @@ def is_transient(error: BaseException) -> bool:
     if state.startswith(("08", "40", "53", "55", "57", "58")) or isinstance(error, ConnectionError):
         return True
     return any(base.__name__ in _TRANSIENT_CLASSES for base in type(error).__mro__)
+
+
+def has_lost_session(error: BaseException) -> bool:
+    """Whether the server may have ended just this session. asyncpg reports that as 08003."""
+    return isinstance(error, Disconnected) or _sqlstate(error) in ("57P01", "08003")
 
 
 def is_database_error(error: BaseException) -> bool:

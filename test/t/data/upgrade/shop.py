@@ -6,6 +6,9 @@ import threading
 
 from ql3 import once
 
+if sys.argv[1] == "--without-psycopg":
+    sys.modules["psycopg"] = None
+    del sys.argv[1]
 url, provider, *program = sys.argv[1:]
 
 
