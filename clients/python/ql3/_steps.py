@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Generator
 from typing import Any, Callable, Optional, TypeVar, Union, cast
 
 from ._background import clock, log
-from ._database.query import REPLY_TIMEOUT, Query, Row, has_lost_session, is_transient
+from ._database.query import REPLY_TIMEOUT, Query, Row, has_lost_session, is_database_error, is_transient
 
 T = TypeVar("T")
 Step = Union[Query, float]  # a float is a pause in seconds
@@ -47,16 +47,31 @@ async def run_async(steps: Steps[T], execute: Callable[[Query], Awaitable[Row]])
         return cast(T, end.value)
 
 
+def _timeout(until: float) -> float:
+    return max(0.1, min(REPLY_TIMEOUT, until - clock()))
+
+
+def _server_answers(until: float) -> Steps[bool]:
+    """A pooler also closes the connection if its server is down, and not every driver tells the two cases apart."""
+    try:
+        yield Query("SELECT 1", (), _timeout(until))
+    except Exception as error:
+        if not is_database_error(error):
+            raise
+        return False
+    return True
+
+
 def retry(sql: str, *values: Optional[str], until: float) -> Steps[Row]:
     """Repeats an idempotent statement until it is answered. Raises the last error at `until`."""
     backoff, quick_tries, logged = 0.05, 500, ""
     while True:
         try:
-            row: Row = yield Query(sql, values, max(0.1, min(REPLY_TIMEOUT, until - clock())))
+            row: Row = yield Query(sql, values, _timeout(until))
             return row
         except Exception as error:
             # After an update of the extension, the server ends each of a pooler's old sessions at its next call. There can be hundreds.
-            if has_lost_session(error) and quick_tries > 0:
+            if has_lost_session(error) and quick_tries > 0 and clock() < until and (yield from _server_answers(until)):
                 pause, quick_tries = 0.01, quick_tries - 1
             else:
                 pause, backoff = backoff, min(2 * backoff, 5)
