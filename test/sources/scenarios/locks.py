@@ -101,7 +101,7 @@ def listener_waits_only_with_the_middleware(site):
     site.supervise()
     worker = reserve(site, "plain", "exclusive", commands={
         "plain": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:0:{{}}}}'),
-        "exclusive": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:18:"WithoutOverlapping":0:{{}}}}}}')})
+        "exclusive": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:8:"Subclass":1:{{s:12:"expiresAfter";i:600;}}}}}}')})
     lock(site, f"{OVERLAP}{listener}:9", 600)
     site.same(delayed_jobs(site, worker), {"exclusive"}, "a listener without the middleware waits for no other's lock")
 
