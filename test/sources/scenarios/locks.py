@@ -155,6 +155,13 @@ def recipe_delays_the_requeue(site):
     # Two of the tables store whole seconds.
     site.ok((start - before).total_seconds() > seconds - 1 and (start - site.db.value("SELECT now()")).total_seconds() < seconds + 1,
             f"the job waits for {seconds} s", f"from {before} to {start}")
+    if site.kind == "pg_boss":
+        victim = site.hold("second", "other", "ordered")
+        site.sql("UPDATE pgboss.job SET policy = 'singleton' WHERE id = %(id)s", id=site.ids["ordered"])
+        victim.kill()
+        site.await_state("ordered", "waiting")
+        [(start,)] = site.sql(due, id=site.ids["ordered"])
+        site.ok((start - site.db.value("SELECT now()")).total_seconds() < seconds / 2, "a singleton queue's job does not", str(start))
 
 
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
