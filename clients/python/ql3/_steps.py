@@ -71,7 +71,9 @@ def retry(sql: str, *values: Optional[str], until: float) -> Steps[Row]:
             return row
         except Exception as error:
             # After an update of the extension, the server ends each of a pooler's old sessions at its next call. There can be hundreds.
-            if has_lost_session(error) and quick_tries > 0 and clock() < until and (yield from _server_answers(until)):
+            # The check can cost a login, which is slower than the first pauses.
+            may_hurry = has_lost_session(error) and backoff >= 0.4 and quick_tries > 0 and clock() < until
+            if may_hurry and (yield from _server_answers(until)):
                 pause, quick_tries = 0.01, quick_tries - 1
             else:
                 pause, backoff = backoff, min(2 * backoff, 5)
