@@ -26,8 +26,7 @@
 -- Section: notes
 -- Timeout: db-scheduler still restarts a live execution that misses its heartbeats.
 -- Limitation: SQL cannot call a task's onDeadExecution handler. ql3 revives every task, also one
--- with CancelDeadExecution, unless you exclude it:
---   ql3 setup --preset db-scheduler --running "picked AND task_name <> 'NAME'"
+-- with CancelDeadExecution. Do not set up a table with a task that must not repeat.
 
 -- Section: install
 -- A failure handler may delete the task once this count reaches its limit. A user's own --requeue decides the count.
