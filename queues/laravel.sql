@@ -58,9 +58,10 @@ BEGIN
   SELECT id::bigint, replace(payload::text, E'\\u0000', E'\\u0020')::json AS fields, reserved_at::bigint + 86400 AS day_end
     INTO job FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
   -- All listeners share one of Laravel's own classes, and so do all mails. Their middleware is in the payload, unless that is encrypted.
-  -- WithoutOverlapping and its subclasses have the property expiresAfter.
+  -- WithoutOverlapping and its subclasses have both of these properties.
   IF starts_with(job.fields #>> '{data, commandName}', E'Illuminate\\') AND starts_with(job.fields #>> '{data, command}', 'O:')
-     AND strpos(job.fields #>> '{data, command}', '"expiresAfter"') = 0 THEN
+     AND (strpos(job.fields #>> '{data, command}', '"expiresAfter"') = 0
+          OR strpos(job.fields #>> '{data, command}', '"releaseAfter"') = 0) THEN
     RETURN NULL;
   END IF;
   RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks

@@ -99,9 +99,11 @@ def listener_waits_only_with_the_middleware(site):
     listener = r"Illuminate\Events\CallQueuedListener"
     site.sql(CACHE)
     site.supervise()
-    worker = reserve(site, "plain", "exclusive", commands={
+    worker = reserve(site, "plain", "similar", "exclusive", commands={
         "plain": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:0:{{}}}}'),
-        "exclusive": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:8:"Subclass":1:{{s:12:"expiresAfter";i:600;}}}}}}')})
+        "similar": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:5:"Cache":1:{{s:12:"expiresAfter";i:600;}}}}}}'),
+        "exclusive": (listener, f'O:36:"{listener}":1:{{s:10:"middleware";a:1:{{i:0;O:8:"Subclass":2:'
+                                '{s:12:"releaseAfter";i:0;s:12:"expiresAfter";i:600;}}}')})
     lock(site, f"{OVERLAP}{listener}:9", 600)
     site.same(delayed_jobs(site, worker), {"exclusive"}, "a listener without the middleware waits for no other's lock")
 
@@ -156,12 +158,15 @@ def recipe_delays_the_requeue(site):
     site.ok((start - before).total_seconds() > seconds - 1 and (start - site.db.value("SELECT now()")).total_seconds() < seconds + 1,
             f"the job waits for {seconds} s", f"from {before} to {start}")
     if site.kind == "pg_boss":
-        victim = site.hold("second", "other", "ordered")
-        site.sql("UPDATE pgboss.job SET policy = 'singleton' WHERE id = %(id)s", id=site.ids["ordered"])
+        policies = "singleton", "stately"
+        victim = site.hold("second", "other", *policies)
+        for policy in policies:
+            site.sql("UPDATE pgboss.job SET policy = %(policy)s WHERE id = %(id)s", policy=policy, id=site.ids[policy])
         victim.kill()
-        site.await_state("ordered", "waiting")
-        [(start,)] = site.sql(due, id=site.ids["ordered"])
-        site.ok((start - site.db.value("SELECT now()")).total_seconds() < seconds / 2, "a singleton queue's job does not", str(start))
+        for policy in policies:
+            site.await_state(policy, "waiting")
+            [(start,)] = site.sql(due, id=site.ids[policy])
+            site.ok((start - site.db.value("SELECT now()")).total_seconds() < seconds / 2, f"a {policy} queue's job does not", str(start))
 
 
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
