@@ -41,14 +41,23 @@ def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
     return future
 
 
+def _end_workers_of_closed_loops() -> None:
+    """An exception that leaves asyncio.run() keeps its loop in a reference cycle, which may not be collected for a long time."""
+    for reference in _workers.keyrefs():  # a copy, because other threads run loops too
+        loop = reference()
+        if loop is not None and loop.is_closed() and (executor := _workers.pop(loop, None)) is not None:
+            executor.shutdown(wait=False)
+
+
 async def in_worker(work: Callable[[], T]) -> T:
-    """asyncio.to_thread() with threads of the client's own, which end when their event loop is collected.
+    """asyncio.to_thread() with threads of the client's own, which end after their event loop.
 
     Storing an outcome holds its thread for a whole outage, and the application needs the loop's default threads to resolve
     host names. The number of threads is limited as theirs is, because each may open a connection.
     """
     loop = asyncio.get_running_loop()
     if loop not in _workers:
+        _end_workers_of_closed_loops()
         # An application may have chosen that number, which asyncio does not publish. None selects the default.
         threads = getattr(getattr(loop, "_default_executor", None), "_max_workers", None)
         _workers[loop] = ThreadPoolExecutor(threads, thread_name_prefix="ql3")
