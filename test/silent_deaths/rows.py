@@ -437,6 +437,7 @@ def worker_returns_before_wrapper(rig):
     until(lambda: victim.column("presumed_at IS NOT NULL"), "the presumption")
     for peer in rig.peers:
         peer.vanish()
+    until(lambda: not any(peer.sessions() for peer in rig.peers), "the peers' last polls, which could take the second job")
     rig.value("INSERT INTO jobs VALUES (2, 'queued')")
     victim.route.restore()
     until(lambda: rig.runs(2), "the second job")
