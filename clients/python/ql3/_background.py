@@ -43,10 +43,10 @@ def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
 
 def _end_workers_of_closed_loops() -> None:
     """An exception that leaves asyncio.run() keeps its loop in a reference cycle, which may not be collected for a long time."""
-    for reference in _workers.keyrefs():  # a copy, because other threads run loops too
-        loop = reference()
-        # The entry stays, because early releases of Python 3.9 report an error if a key dies while it is being removed.
-        if loop is not None and loop.is_closed() and (executor := _workers.get(loop)) is not None:
+    # A copy, because other threads run loops too. It keeps no weak reference, whose callback would fail on Python 3.9.0.
+    loops = [reference() for reference in _workers.keyrefs()]
+    for loop in loops:
+        if loop is not None and loop.is_closed() and (executor := _workers.pop(loop, None)) is not None:
             executor.shutdown(wait=False)
 
 
