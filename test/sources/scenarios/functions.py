@@ -1,5 +1,6 @@
 """Every statement of a source's functions fits the tables, including those statements that no other scenario reaches."""
 
+from scenarios.locks import CACHE
 from suite import only, scenario
 
 # A trigger function is checked once for each of its triggers.
@@ -24,6 +25,8 @@ in_one_mode = only("no_watcher", because="every mode installs the same functions
 
 
 def check_functions(site):
+    if site.kind == "laravel":  # The preset reads this table only if it exists.
+        site.sql(CACHE)
     site.set_up()
     site.admin.rows("CREATE SCHEMA checker; CREATE EXTENSION plpgsql_check SCHEMA checker")
     functions = site.admin.rows(FUNCTIONS)
@@ -36,7 +39,7 @@ def check_functions(site):
     site.same(errors, [], "plpgsql_check finds no error")
 
 
-@scenario(in_one_mode, lambda source, _: None if source.has_trigger else "the next scenario covers it", ci=["river"], no_watcher=True)
+@scenario(in_one_mode, lambda source, _: None if source.has_trigger else "the next scenario covers it", ci=["river", "laravel"], no_watcher=True)
 def statements_with_a_trigger(site):
     check_functions(site)
 
