@@ -24,9 +24,12 @@ struct ReadyCheck {
   bool forbids(std::string_view what) const { return error && !ok && is_needed_for(what); }
 };
 
+// Throws StoreError, which names the update, if the extension is too old for this program.
+void require_current_extension(Connection& connection);
+
 // Every check, in the order of the server. Read-only, also on a standby. Throws StoreError.
-// Call ql3_ready only through this function: where an older extension could crash the server, it
-// returns one failed check instead.
+// Call ql3_ready only through this function: for an extension that is too old, it returns one
+// failed check instead.
 std::vector<ReadyCheck> ask_ready(Connection& connection);
 
 // The checks that keep the database from doing what `need` (recovery, dispatch) requires.

@@ -121,18 +121,10 @@ class QL3_API ClaimStore {
   // One result for each, in order; committed together.
   virtual std::vector<Settled> settle_page(const Holder& holder,
                                            std::span<const Settlement> settlements,
-                                           Clock::Length limit);
+                                           Clock::Length limit) = 0;
   virtual std::vector<Concluded> conclude_page(const Holder& holder,
                                                std::span<const Conclusion> conclusions,
-                                               Clock::Length limit);
-
-  // Deprecated: one claim per call. A store overrides either these or the two functions above,
-  // which by default call these for each claim.
-  virtual Settled settle(const Holder& holder, const Held& held, disposition how,
-                         std::optional<Milliseconds> delay, const std::string& note,
-                         Clock::Length limit);
-  virtual Concluded conclude(const Holder& holder, const Held& held, const std::string& verdict,
-                             const std::string& evidence, Clock::Length limit);
+                                               Clock::Length limit) = 0;
 
   // For what was not judged. One result for each of `held`, in order.
   virtual std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,

@@ -45,8 +45,6 @@ class QL3_API ExecProbe final : public Probe {
   std::string path_;
   std::vector<std::string> environment_;
   std::atomic<Manner> manner_ = Manner::one;
-  // Calls that omit the blank line, for a program that treats every line as a job.
-  std::atomic<int> plain_runs_left_ = 0;
 };
 
 }  // namespace ql3

@@ -22,11 +22,6 @@ class QL3_API PgClaimStore final : public ClaimStore {
                                        Clock::Length limit) override;
   std::vector<GivenBack> give_back(const Holder& holder, std::span<const Held> held,
                                    Clock::Length limit) override;
-  Settled settle(const Holder& holder, const Held& held, disposition how,
-                 std::optional<Milliseconds> delay, const std::string& note,
-                 Clock::Length limit) override;
-  Concluded conclude(const Holder& holder, const Held& held, const std::string& verdict,
-                     const std::string& evidence, Clock::Length limit) override;
 
  private:
   Connection connection_;

@@ -11,7 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include "client/bindings.hpp"
 #include "client/claims.hpp"
 #include "client/clock.hpp"
 #include "client/export.hpp"
@@ -43,15 +42,6 @@ struct ProbeAnswer {
   std::string host = {};
   // The probe keeps watching this worker, so a job that stays unknown is not parked.
   bool watched = false;
-
-  // For structured bindings.
-  static constexpr auto released_members(auto& self) {
-    return std::tie(self.verdict, self.why, self.reason, self.evidence, self.host);
-  }
-  template <std::size_t index, bindings::RefersTo<ProbeAnswer> Self>
-  friend constexpr auto&& get(Self&& self) {
-    return bindings::member<index>(std::forward<Self>(self));
-  }
 };
 
 // No answer that counts: a crash, a timeout, garbage. unknown(provider_unavailable), with `reason`.
@@ -124,10 +114,3 @@ class QL3_API ProbeRegistry {
 };
 
 }  // namespace ql3
-
-template <>
-struct std::tuple_size<ql3::ProbeAnswer>
-    : std::tuple_size<ql3::bindings::Members<ql3::ProbeAnswer>> {};
-template <std::size_t index>
-struct std::tuple_element<index, ql3::ProbeAnswer>
-    : ql3::bindings::Element<index, ql3::ProbeAnswer> {};

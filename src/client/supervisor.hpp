@@ -9,14 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "client/bindings.hpp"
 #include "client/candidates.hpp"
 #include "client/claims.hpp"
 #include "client/clock.hpp"
 #include "client/duration.hpp"
 #include "client/events.hpp"
 #include "client/export.hpp"
-#include "client/page_size.hpp"
 #include "client/probe.hpp"
 #include "client/store_error.hpp"
 
@@ -30,7 +28,7 @@ struct SupervisorOptions {
   std::string owner;
   // Targets claimed at once, 1 to 128. Left out, it is 16, and grows up to 128 from page to page
   // while a page is judged in less than half a second: other replicas get none of it meanwhile.
-  PageSize page_size = {};
+  std::optional<int> page_size = {};
   Milliseconds lease = std::chrono::seconds(30);
   // Each needs a probe; empty: every kind that has one. A kind without a probe is never claimed.
   std::vector<std::string> kinds = {};
@@ -69,9 +67,6 @@ enum class TargetEnd : unsigned char {
   failed            // the store refused, or was out of reach; its claim runs out by itself
 };
 
-// Deprecated name of TargetEnd.
-using Outcome = TargetEnd;
-
 QL3_API std::string_view to_text(TargetEnd end) noexcept;
 
 struct TargetReport {
@@ -79,24 +74,12 @@ struct TargetReport {
   std::string id;
   // The probe's word; empty when it was not probed.
   std::string verdict;
-  union {
-    TargetEnd end = TargetEnd::left;
-    TargetEnd outcome;  // deprecated name of `end`
-  };
+  TargetEnd end = TargetEnd::left;
   // Its source lists it still, or nobody could tell.
   bool listed = false;
   std::string note;
   // Of a fenced one: our own clock said that the claim is over, and nothing was sent.
   bool late = false;
-
-  // For structured bindings.
-  static constexpr auto released_members(auto& self) {
-    return std::tie(self.kind, self.id, self.verdict, self.end, self.listed, self.note, self.late);
-  }
-  template <std::size_t index, bindings::RefersTo<TargetReport> Self>
-  friend constexpr auto&& get(Self&& self) {
-    return bindings::member<index>(std::forward<Self>(self));
-  }
 };
 
 struct PassReport {
@@ -175,10 +158,3 @@ class QL3_API RecoverySupervisor {
 };
 
 }  // namespace ql3
-
-template <>
-struct std::tuple_size<ql3::TargetReport>
-    : std::tuple_size<ql3::bindings::Members<ql3::TargetReport>> {};
-template <std::size_t index>
-struct std::tuple_element<index, ql3::TargetReport>
-    : ql3::bindings::Element<index, ql3::TargetReport> {};

@@ -28,16 +28,6 @@ constexpr std::optional<disposition> parse_disposition(std::string_view word) no
 // says "running".
 constexpr bool waits(disposition value) noexcept { return value == disposition::retry; }
 
-// Deprecated: the state of a job after a settle with this disposition.
-constexpr state state_after(disposition value) noexcept {
-  switch (value) {
-    case disposition::resolved: return state::resolved;
-    case disposition::retry: return state::retry;
-    case disposition::manual: break;
-  }
-  return state::manual;
-}
-
 // The word as a disposition; 22023 with the list of words otherwise.
 disposition check_disposition(std::string_view word, std::string_view argument = "disposition");
 

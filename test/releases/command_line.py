@@ -8,11 +8,6 @@ from tap import ok, same
 
 FLAG = r"--[a-z][a-z-]*"
 GONE = '{"verdict": "not_running"}'
-LINE_PROBES = {
-    "a Python loop over stdin": f"#!/usr/bin/python3\nimport json, sys\nfor line in sys.stdin:\n    json.loads(line)\n    print('{GONE}')\n",
-    "a shell loop": f"#!/bin/sh\nwhile read -r line; do echo '{GONE}'; done\n",
-    "a loop that rejects blank lines": f"#!/bin/sh\nwhile read -r line; do [ -n \"$line\" ] || exit 1; done; echo '{GONE}'\n",
-}
 
 
 def add_dead_jobs(db, *names):
@@ -43,9 +38,7 @@ def check_commands(db, tree):
     add_dead_jobs(db, "a")
     [transition] = db.column("SELECT 'job_lost'::regproc::oid::regprocedure::text")
     attached = db.ql3("attach", "job", "lost_jobs", "--transition", transition, "--max-failures", "9", "--max-hold", "1h")
-    is_legacy = transition.count(",") == 2
-    same((attached.returncode, "three arguments" in attached.stderr, "three arguments" in db.ql3("ready").stdout),
-         (0, is_legacy, is_legacy), "attach and ready warn if, and only if, the transition takes three arguments")
+    same(attached.returncode, 0, "the source attaches")
     for line in ("status --json", "verify", "audit", "top", "explain job a", "pause job --reason r", "resume --all --reason r",
                  "prune --older-than 30days --batch 10", "forget nothing --reason r --yes",
                  "supervise --owner me --kind job --page 4 --lease 30s --interval 100ms --probe-timeout 20s --grace 1s"
@@ -54,34 +47,12 @@ def check_commands(db, tree):
         ok(result.returncode == 0, f"ql3 {line[:40]}", result)
 
 
-def check_transition_overloads(db):
-    db.rows("CREATE FUNCTION both_forms(text, text, jsonb) RETURNS boolean LANGUAGE sql AS 'SELECT true';"
-            "CREATE FUNCTION both_forms(text, text, timestamptz, text, jsonb) RETURNS boolean LANGUAGE sql AS 'SELECT true';"
-            "CREATE VIEW other_jobs AS TABLE lost_jobs")
-    result = db.ql3("attach", "other", "other_jobs", "--transition", "both_forms(text,text,jsonb)")
-    ok(result.returncode and "overload" in result.stderr, "a transition that an overload would hide is rejected", result)
-
-
 def check_newer_incident(db):
     add_dead_jobs(db, "restarted")
     [claim] = db.rows("SELECT id, token, version FROM ql3.ql3_claim('A', kinds => '{job}')")
     db.rows("UPDATE jobs SET lease_expires_at = now()")
     same(db.column("SELECT ql3.ql3_conclude('job', %s, 'A', %s, %s, 'not_running')", *claim), ["stale"],
          "the transition is not applied to a newer incident")
-
-
-def check_line_probes(db):
-    probe, counter, runs = (db.server.files / name for name in ("probe", "counting_probe", "runs"))
-    counter.write_text(f"#!/bin/sh\necho >>'{runs}'\nexec '{probe}'\n")
-    counter.chmod(0o755)
-    for name, program in LINE_PROBES.items():
-        probe.write_text(program)
-        probe.chmod(0o755)
-        runs.write_text("")
-        add_dead_jobs(db, "a", "b", "c")
-        db.ql3("supervise", "--once", "--probe", f"job=exec:{counter}")
-        same((db.column("SELECT status FROM jobs"), len(runs.read_text())), (["lost"] * 3, 4),
-             f"{name} works as a probe, with one additional run")
 
 
 def check_import(db):

@@ -58,11 +58,6 @@ TEST_F(WorkerFindings, ProtectionStatesItsBasis) {
   EXPECT_TRUE(workers().at(0).text.ends_with("only its tag"));
 }
 
-TEST_F(WorkerFindings, RestarterIsNotProtected) {
-  only_wrapper().restarter = "supervisord";
-  EXPECT_EQ(check_names(workers()), CheckNames{"warn restarter"});
-}
-
 TEST_F(WorkerFindings, InserterFailsUntilItIsReplacedByTakers) {
   queue.fleet.inserters = {tag};
   EXPECT_EQ(check_names(workers()), CheckNames{"fail inserted_running"});
@@ -92,7 +87,6 @@ TEST_F(WorkerFindings, LateWorkerFailsWhenOverdueOrBesideASecondRun) {
   EXPECT_EQ(late(Fence::with_stop, 5, false), CheckNames{"fail fenced_worker"});
   EXPECT_EQ(late(Fence::none, 5, false), CheckNames{});
   EXPECT_EQ(late(Fence::none, 5, true), CheckNames{"fail runs_twice"});
-  EXPECT_EQ(late(Fence::without_stop, 0, false), CheckNames{"fail fenced_worker"});
 }
 
 TEST_F(WorkerFindings, LostHostIsLateOnlyIfItsSessionIsUsed) {
@@ -192,12 +186,9 @@ TEST(FindingOutput, LongFindingHasTwoLines) {
   EXPECT_TRUE(with_fix(std::string(99, 'x'), "command").ends_with("x\n      fix: command"));
 }
 
-TEST(SetupFindings, OutdatedPresetFailsOnlyIfItCannotSeeTakers) {
+TEST(SetupFindings, OutdatedPresetWarns) {
   presets::Queue queue;
   queue.preset.revision = 5;
-  queue.installed_revision = 3;
-  EXPECT_EQ(check_names(examine_preset(queue, {})), CheckNames{"fail preset_outdated"});
-  EXPECT_FALSE(examine_preset(queue, {}).at(0).needs_attention());
   queue.installed_revision = 4;
   EXPECT_EQ(check_names(examine_preset(queue, {})), CheckNames{"warn preset_outdated"});
   queue.installed_revision = 5;
@@ -233,12 +224,11 @@ TEST(SetupFindings, AdviceNamesTheMissingProcess) {
 
 TEST(SetupFindings, WhatCannotBeSeenIsReportedOnce) {
   oncall::KindCounts counts;
-  counts.supervised = counts.hides_ages = true;
+  counts.supervised = true;
   const auto checks = [&](RecoveryFacts facts) {
     return check_names(examine_recovery("mail", counts, {}, facts));
   };
   EXPECT_EQ(checks({}), CheckNames{});
-  EXPECT_EQ(checks({.needs_ages = true}), CheckNames{"fail unreadable"});
   counts.capped = true;
   EXPECT_EQ(checks({}), CheckNames{"warn jobs_capped"});
   EXPECT_EQ(checks({.is_in_control = true}), CheckNames{});

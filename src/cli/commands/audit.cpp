@@ -13,6 +13,7 @@
 #include "cli/presets/registration.hpp"
 #include "client/store_error.hpp"
 #include "cli/output.hpp"
+#include "cli/remedy.hpp"
 
 namespace ql3::cli {
 
@@ -99,7 +100,8 @@ std::vector<AuditLog> shared_logs(const AuditOptions& options) {
   const bool has_own_log = !watch::is_routed() && presets::has_extension(queue);
   for (const watch::SourceName& source : watch::registered_sources(queue)) {
     if (has_own_log && !source.by_wrappers()) continue;
-    if (!source.is_shared()) return {};
+    if (source.revision < watch::shared_revision)
+      throw StoreError("55000", {"the log is outdated; run " + setup_command(source.kind), "", ""});
     const std::string view = source.schema + ".ql3_watch_audit";
     if (logs.empty() || logs.back().view != view) logs.push_back({dsn, view, source.owner});
   }

@@ -13,6 +13,7 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/options/choice.hpp"
 #include "cli/output.hpp"
+#include "cli/readiness.hpp"
 #include "client/store_error.hpp"
 #include "core/utf8.hpp"
 
@@ -62,16 +63,11 @@ std::vector<FoundAttempt> search_attempts(Connection& connection, const Dispatch
       if_given(given.request),  if_given(given.item),    if_given(given.action),
       if_given(given.since),    if_given(given.until),   if_given(given.outcome),
       oncall::exact_utc_format, if_given(given.attempt), if_given(given.due_by)};
-  const bool has_times = oncall::sees_check_times(connection);
-  if (!has_times && !given.due_by.empty()) {
-    throw std::invalid_argument(
-        "--due-by needs version 1.6.0 of the extension, and the observer or operator profile");
-  }
   const std::string is_due =
       fmt::format("check_at <= $9::timestamptz AND {}", oncall::release_candidates);
-  const std::string query = fmt::format(
-      attempt_search_query, fmt::arg("awaited", has_times ? oncall::if_ahead("check_at") : "NULL"),
-      fmt::arg("is_due", has_times ? is_due : "false"));
+  const std::string query =
+      fmt::format(attempt_search_query, fmt::arg("awaited", oncall::if_ahead("check_at")),
+                  fmt::arg("is_due", is_due));
   const Result rows = connection.query(query.c_str(), parameters, attempt_search_limit);
   std::vector<FoundAttempt> found;
   found.reserve(rows.rows());
@@ -143,6 +139,7 @@ int release_dispatches(const DispatchRelease& given) {
     throw std::invalid_argument("give a REQUEST, or --action and --since");
   }
   Connection connection(connection_to(given.database));
+  require_current_extension(connection);
   // No attempt has this UUID. A missing profile is reported before the question is asked.
   if (!given.consent.dry_run) {
     release_found_attempt(connection, "00000000-0000-0000-0000-000000000000", given.reason);

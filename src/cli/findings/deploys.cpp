@@ -10,7 +10,6 @@ namespace ql3::cli::findings {
 
 namespace {
 
-constexpr int first_revision_with_shutdowns = 5;
 constexpr const char* sparable_jobs_query =
     "SELECT count(*) AS jobs FROM @home@.@prefix@_deaths"
     " WHERE was_sparable AND died_at > now() - interval '7 days'";
@@ -35,10 +34,7 @@ SELECT queue FROM @home@.@prefix@_neglected()
 }  // namespace
 
 std::int64_t read_sparable_jobs(inspect::QueueReader& reader, const presets::Queue& queue) {
-  if (queue.installed_revision < first_revision_with_shutdowns ||
-      queue.settings.spare_deploys == true || queue.settings.table) {
-    return 0;
-  }
+  if (queue.settings.spare_deploys == true || queue.settings.table) return 0;
   return inspect::number_of(reader.rows(queue, sparable_jobs_query).at(0), "jobs").value_or(0);
 }
 

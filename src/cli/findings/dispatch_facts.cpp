@@ -102,8 +102,7 @@ DispatchFacts read_dispatch_facts(Connection& control) {
       fetch(control,
             "SELECT ql3.may_see('dispatch') AND"
             " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT'),"
-            " pg_catalog.quote_literal(pg_catalog.quote_ident(current_user)),"
-            " pg_catalog.to_regclass('ql3.dispatch_usage') IS NOT NULL")
+            " pg_catalog.quote_literal(pg_catalog.quote_ident(current_user))")
           .at(0);
   DispatchFacts facts;
   facts.is_visible = access.flag(0);
@@ -116,12 +115,8 @@ DispatchFacts read_dispatch_facts(Connection& control) {
     facts.halt_reason = halt[0];
     facts.is_halted_by_operator = halt.has(1);
   }
-  // The CLI may be upgraded before the extension, which has had these views since 1.5.0.
-  const bool has_views = access.flag(2);
   const oncall::Row usage =
-      fetch(control, has_views ? "SELECT in_use, unpermitted_successes FROM ql3.dispatch_usage"
-                               : "SELECT EXISTS (SELECT FROM ql3.dispatches_open)")
-          .at(0);
+      fetch(control, "SELECT in_use, unpermitted_successes FROM ql3.dispatch_usage").at(0);
   facts.is_in_use = usage.flag(0);
   if (!facts.is_in_use) return facts;
 
@@ -129,15 +124,13 @@ DispatchFacts read_dispatch_facts(Connection& control) {
   facts.job_table = jobs[0];
   facts.has_wrapped_worker = jobs.flag(1);
 
-  const bool has_times = oncall::sees_check_times(control);
   const std::string groups = fmt::format(
       dispatch_groups_query, fmt::arg("awaited", oncall::if_ahead("pg_catalog.max(check_at)")),
       fmt::arg("utc_format", oncall::exact_utc_format), fmt::arg("limit", dispatch_groups_max + 1),
       fmt::arg("interrupted", interrupted_mark), fmt::arg("left_running", left_running_mark),
-      fmt::arg("never_permitted", has_views ? never_permitted_condition : "false"),
-      fmt::arg("check_at", has_times ? check_time_of_open : "NULL::timestamptz"),
-      fmt::arg("unsent",
-               has_times ? std::string(unsent_attempts_branch) + oncall::release_candidates : ""));
+      fmt::arg("never_permitted", never_permitted_condition),
+      fmt::arg("check_at", check_time_of_open),
+      fmt::arg("unsent", std::string(unsent_attempts_branch) + oncall::release_candidates));
   for (const oncall::Row& row : fetch_dispatch_groups(control, groups)) {
     facts.undecided.push_back({.group = dispatch_group_in(row),
                                .cause = row.text("cause"),
@@ -146,13 +139,11 @@ DispatchFacts read_dispatch_facts(Connection& control) {
                                .has_other_details = row.number("details") > 1,
                                .first_claim = row.text("first_claim"),
                                .last_claim = row.text("last_claim"),
-                               .lacks_times = !has_times,
                                .due_by = row.has("awaited_check") ? "" : row.text("due_by"),
                                .awaited_check = row.text("awaited_check")});
   }
   facts.has_more_undecided = facts.undecided.size() > dispatch_groups_max;
   if (facts.has_more_undecided) facts.undecided.pop_back();
-  if (!has_views) return facts;
   for (const oncall::Row& row : fetch(control, unpermitted_successes_query, {usage[1]})) {
     facts.unpermitted.push_back(dispatch_group_in(row));
   }

@@ -26,8 +26,7 @@ struct UndecidedDispatches {
   bool has_other_details = false;
   std::string first_claim;
   std::string last_claim;
-  bool lacks_times = false;  // the extension is older than 1.6.0
-  // Otherwise an unclear or unsent group has one of these.
+  // An unclear or unsent group has one of these.
   std::string due_by = {};         // all were due for a check by then
   std::string awaited_check = {};  // all will be
 };

@@ -10,8 +10,6 @@ namespace ql3::cli::findings {
 
 namespace {
 
-constexpr int first_revision_with_lost_jobs = 6;
-
 // A wrapper asks for stops six times in a lease. Nothing shows when the earlier run ends, so a
 // recurring job that starts more than an hour later is not taken for its second run.
 constexpr const char* lost_jobs_query = R"(
@@ -31,17 +29,13 @@ constexpr const char* any_lost_job_query = R"(
 SELECT FROM @home@.@prefix@_stops JOIN @home@.@prefix@_incarnations ON id = incarnation
  WHERE lost_job IS NOT NULL AND ended_at IS NULL LIMIT 1)";
 
-constexpr const char* earlier_fences_query =
-    "SELECT job_key AS job, incarnation AS worker, date_part('epoch', now() - fenced_at) AS age"
-    " FROM @home@.@prefix@_fences WHERE NOT ends_worker LIMIT 1000";
-
 LostJob lost_job_of(const nlohmann::json& row, LostJob::Fence fence) {
   return {.id = inspect::text_of(row, "job"),
           .tag = tag_in(inspect::text_of(row, "worker")),
           .fence = fence,
           .age = inspect::number_of(row, "age").value_or(0),
           .overdue_for = inspect::number_of(row, "overdue_for").value_or(0),
-          .runs_again = row.contains("runs_again") && row.at("runs_again") == true};
+          .runs_again = row.at("runs_again") == true};
 }
 
 // A killed container looks live until its lease ends, and a lost host leaves its sessions open. So
@@ -63,13 +57,6 @@ std::optional<Finding> late_worker_finding(const LostJob& job, const Wrapper& wr
   if (!was_active_within(job.age, wrapper, sessions)) return std::nullopt;
   const std::string restart =
       fmt::format("restart it, with SIGTERM to PID {} on its host", wrapper.pid);
-  if (job.fence == LostJob::Fence::without_stop) {
-    return failure("fenced_worker",
-                   fmt::format("release 1.4.0 has fenced it from job {} without stopping it, so "
-                               "each of its statements that changes that job fails",
-                               job.id),
-                   restart);
-  }
   const bool has_stop = job.fence == LostJob::Fence::with_stop;
   if (has_stop && was_active_within(job.overdue_for, wrapper, sessions)) {
     return failure(
@@ -91,15 +78,10 @@ std::optional<Finding> late_worker_finding(const LostJob& job, const Wrapper& wr
 std::vector<LostJob> read_lost_jobs(inspect::QueueReader& reader, const presets::Queue& queue) {
   using Fence = LostJob::Fence;
   std::vector<LostJob> jobs;
-  if (queue.installed_revision < first_revision_with_lost_jobs) return jobs;
   if (!reader.rows(queue, any_lost_job_query).empty()) {
     for (const nlohmann::json& row : reader.rows(queue, lost_jobs_query)) {
       jobs.push_back(lost_job_of(row, row.at("has_stop") == true ? Fence::with_stop : Fence::none));
     }
-  }
-  if (queue.preset.form == presets::Form::column) return jobs;
-  for (const nlohmann::json& row : reader.rows(queue, earlier_fences_query)) {
-    jobs.push_back(lost_job_of(row, Fence::without_stop));
   }
   return jobs;
 }

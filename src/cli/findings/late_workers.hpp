@@ -10,7 +10,6 @@ struct LostJob {
   enum class Fence : std::uint8_t {
     none,  // --no-fence, or no trigger
     with_stop,
-    without_stop,  // set by release 1.4.0
   };
 
   std::string id;

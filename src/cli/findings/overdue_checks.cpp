@@ -14,9 +14,6 @@ struct OverdueChecks {
 };
 
 std::vector<OverdueChecks> read_overdue_checks(Connection& control) {
-  const oncall::Row function =
-      oncall::fetch(control, "SELECT pg_catalog.to_regprocedure('ql3.ql3_overdue_checks()')").at(0);
-  if (!function.has(0)) return {};
   const std::string query = fmt::format("SELECT kind, host, jobs, {} FROM ql3.ql3_overdue_checks()",
                                         oncall::age_of("due_since"));
   std::vector<OverdueChecks> all;

@@ -5,7 +5,7 @@
 
 namespace ql3::cli::findings {
 
-// Finds nothing with an extension before 1.9.0. Throws StoreError.
+// Throws StoreError.
 std::vector<Finding> examine_overdue_checks(Connection& control, const oncall::Overview& overview);
 
 }  // namespace ql3::cli::findings

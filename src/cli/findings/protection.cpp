@@ -121,14 +121,6 @@ std::optional<Finding> ended_process_of(const Worker& worker) {
 }
 
 Finding protection_of(const Wrapper& wrapper, const Fleet& fleet, Proof proof) {
-  if (!wrapper.restarter.empty()) {
-    return warning(
-        "restarter",
-        fmt::format(
-            "{} restarts the worker inside ql3 run, so a dead worker's jobs are not recovered",
-            wrapper.restarter),
-        "put ql3 run inside the restarter, directly in front of the worker");
-  }
   if (!wrapper.presume_after && !wrapper.lease) {
     return warning("container_unprotected", "protected, but a lost container is not recovered",
                    "use --presume-dead 60s");

@@ -30,7 +30,6 @@ struct RecoveryFacts {
   bool has_control = false;
   bool is_in_control = false;  // the counts are the control database's, and not a watcher's
   bool is_damaged = false;     // which examine_preset() reports
-  bool needs_ages = false;
 };
 
 std::vector<Finding> examine_recovery(const std::string& kind, const oncall::KindCounts& counts,

@@ -13,7 +13,6 @@
 #include "cli/oncall/stores/shared_store.hpp"
 #include "client/store_error.hpp"
 #include "client/worker/names.hpp"
-#include "cli/compat/messages.hpp"
 
 namespace ql3::cli::findings {
 
@@ -23,11 +22,9 @@ using oncall::age_of;
 using oncall::fetch;
 using oncall::Row;
 
-void add_verdict(Supervision& supervision, const std::string& identity, const std::string& state,
-                 const std::string& reason) {
+void add_verdict(Supervision& supervision, const std::string& identity, const std::string& state) {
   supervision.verdicts.push_back(
       {oncall::label_worker(identity), state == "alive" || state == "dead"});
-  supervision.has_pod_probe |= compat::reason_is_from_pod(reason);
 }
 
 void read_supervisors(Connection& connection, std::map<std::string, Supervision>& kinds) {
@@ -49,8 +46,8 @@ void read_supervisors(Connection& connection, std::map<std::string, Supervision>
     }
   }
   for (const Row& row :
-       fetch(connection, "SELECT kind, worker, state, reason FROM ql3.workers WHERE fresh")) {
-    if (kinds.contains(row[0])) add_verdict(kinds[row[0]], row[1], row[2], row[3]);
+       fetch(connection, "SELECT kind, worker, state FROM ql3.workers WHERE fresh")) {
+    if (kinds.contains(row[0])) add_verdict(kinds[row[0]], row[1], row[2]);
   }
 }
 
@@ -102,7 +99,7 @@ Supervision read_watchers(Connection& connection, const watch::SourceName& sourc
     if (fact == "custom") supervision.has_custom_probe = true;
     if (fact == "kubernetes") supervision.has_pod_probe = true;
     if (fact == "host" && !source.by_wrappers()) supervision.hosts.insert(row[1]);
-    if (fact == "worker") add_verdict(supervision, row[1], row[2], row[3]);
+    if (fact == "worker") add_verdict(supervision, row[1], row[2]);
     if (fact == "unread")
       std::tie(supervision.read_fault, failed_read) = std::pair(row[1], row.age(2));
   }

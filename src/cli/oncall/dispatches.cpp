@@ -29,9 +29,7 @@ void add_release_facts(Connection& connection, std::vector<Attempt>& attempts) {
 
 bool sees_check_times(Connection& connection) {
   return fetch(connection,
-               "SELECT EXISTS (SELECT FROM pg_catalog.pg_attribute"
-               " WHERE attrelid = pg_catalog.to_regclass('ql3.dispatch_attempts')"
-               " AND attname = 'check_at' AND pg_catalog.has_table_privilege(attrelid, 'SELECT'))")
+               "SELECT pg_catalog.has_table_privilege('ql3.dispatch_attempts', 'SELECT')")
       .at(0)
       .flag(0);
 }

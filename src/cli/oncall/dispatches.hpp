@@ -30,7 +30,7 @@ struct Attempt {
 // `search` is an attempt's UUID or a request uid.
 std::vector<Attempt> find_attempts(Connection& connection, const std::string& search);
 
-// Whether this login can read ql3.dispatch_attempts.check_at, which the extension has since 1.6.0.
+// Whether this login can read ql3.dispatch_attempts.
 bool sees_check_times(Connection& connection);
 
 // The rows `a` of ql3.dispatch_attempts for which ql3 doctor advises a release, now or later. No

@@ -6,7 +6,6 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/compat/stored_advice.hpp"
 #include "cli/oncall/inspect/reader.hpp"
 #include "cli/job_type.hpp"
 #include "client/input/typed_text.hpp"
@@ -18,12 +17,11 @@ namespace ql3::cli::oncall {
 
 namespace {
 
-// Version 1.1.0 of the extension lacks the function.
 bool can_read_details(Connection& connection) {
   const char* const statement =
-      "SELECT coalesce(pg_catalog.has_function_privilege(pg_catalog.to_regprocedure("
-      "'ql3.ql3_job_details(pg_catalog.text,pg_catalog.text[],pg_catalog.timestamptz[])'),"
-      " 'EXECUTE'), false)";
+      "SELECT pg_catalog.has_function_privilege("
+      "'ql3.ql3_job_details(pg_catalog.text,pg_catalog.text[],pg_catalog.timestamptz[])', "
+      "'EXECUTE')";
   return fetch(connection, statement).at(0).flag(0);
 }
 
@@ -55,7 +53,7 @@ const char* white_space_name(char c) {
 void set_details(Job& job, const std::string& columns) {
   const auto row = nlohmann::json::parse(columns, nullptr, false);
   job.type = job_type_of(columns);
-  job.advice = compat::with_setup_command(inspect::text_of(row, advice_column));
+  job.advice = inspect::text_of(row, advice_column);
   job.wrapper_host = inspect::text_of(row, wrapper_host_column);
 }
 

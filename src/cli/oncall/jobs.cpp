@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/compat/messages.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "client/worker/names.hpp"
+#include "client/worker/reason_code.hpp"
 
 namespace ql3::cli::oncall {
 
@@ -121,13 +121,8 @@ std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
   return jobs;
 }
 
-std::string reason_code_of(std::string_view reason) {
-  const std::string_view code = code_in(reason);
-  return std::string(code.empty() ? compat::code_of_old_reason(reason) : code);
-}
-
 std::string cause_of(const Job& job) {
-  if (job.state != "unknown" || reason_code_of(job.reason) != no_worker_code) return job.reason;
+  if (job.state != "unknown" || code_in(job.reason) != no_worker_code) return job.reason;
   if (job.advice.empty() && !job.predates_record) return job.reason;
   if (!job.advice.empty())
     return with_code("the job has no recorded worker process that ql3 could check", no_worker_code);
@@ -144,16 +139,8 @@ std::string summary_of(const Job& job) {
       {"unknown", "ql3 cannot tell whether its worker is running, so it does not requeue the job"},
       {"dead", "its worker has stopped, and the job has not been requeued yet"},
       {"parked", "ql3 skips it until an operator releases or requeues it"}};
-  if (const std::string& ahead = job.worker.facts.silence.waits_for;
-      !ahead.empty() && job.state != "parked") {
-    return fmt::format(
-        "Job {} waits for job {}, which died with it. Each has one attempt left, so they run one "
-        "at a time.",
-        name_of(job), ahead);
-  }
   // The wrapper renews its lease also while the worker hangs, or after one of its children died.
-  const bool only_wrapper =
-      job.state == "alive" && reason_code_of(job.reason) == wrapper_reports_code;
+  const bool only_wrapper = job.state == "alive" && code_in(job.reason) == wrapper_reports_code;
   if (job.is_left_for_operator() && job.state != "parked" && job.state != "alive") {
     return fmt::format(
         "Job {} is left for the operator: {} died, and ql3 has stopped requeueing it.",
@@ -200,7 +187,6 @@ std::vector<Suggestion> suggestions_for(const Job& job) {
   if (const auto stop = stop_suggestion(job)) all.push_back(*stop);
   const bool has_live_worker = job.has_live_holder || !all.empty();
   if (job.state != "parked" && job.worker.facts.silence.awaits_result()) return all;
-  if (job.state != "parked" && !job.worker.facts.silence.waits_for.empty()) return all;
   if (job.state != "parked" && job.is_edited()) {
     all.push_back({"If the worker that took the job has stopped, and the other only edits jobs",
                    "requeue",

@@ -94,8 +94,6 @@ std::string rejection_text(std::string_view result);
 // The same for a requeue of this job.
 std::string rejection_text(std::string_view result, const Job& job);
 
-// The code of a probe's reason, or an empty string.
-std::string reason_code_of(std::string_view reason);
 // The probe's reason, unless the source knows better why the job has no worker.
 std::string cause_of(const Job& job);
 

@@ -52,10 +52,6 @@ void add_unmirrored_jobs(Connection& connection, Overview& overview) {
     counts.jobs[current ? "alive" : "unchecked"] += row.number(1);
     counts.unmirrored = row.number(1);
     if (current) counts.oldest_check = std::max(counts.oldest_check, row.age(2));
-    counts.hides_ages = counts.unmirrored > 0 && !row.flag(5);
-    if (counts.hides_ages) {
-      overview.notes.push_back(row[0] + ": upgrade ql3 watch to see the ages of healthy jobs");
-    }
     counts.leaves_jobs_out = row.has(3) && row.number(3) > 0;
     if (counts.leaves_jobs_out) {
       counts.jobs["unchecked"] += row.number(3);
@@ -114,7 +110,7 @@ void KindCounts::add_group(JobGroup group, std::int64_t unix_time) {
 }
 
 Seconds KindCounts::oldest_age() const {
-  if (unreadable || hides_ages) return std::nullopt;
+  if (unreadable) return std::nullopt;
   if (oldest.empty()) return 0;
   if (oldest.front().may_be_older) return std::nullopt;
   const Seconds age = oldest.front().age;

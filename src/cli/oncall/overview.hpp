@@ -42,7 +42,6 @@ struct KindCounts {
   std::optional<std::string> unreadable;   // the error
   bool capped = false;
   std::optional<std::string> invalid_row = {};  // what is wrong with a row of the source
-  bool hides_ages = false;                      // an old watcher reports none for healthy jobs
   bool leaves_jobs_out = false;  // the watcher has more unhealthy jobs than it mirrors
   bool awaits_probe = false;     // no watcher has published a result of its custom probe
   std::vector<Job> oldest = {};  // oldest first

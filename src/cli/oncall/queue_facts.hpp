@@ -93,4 +93,7 @@ void use_queue_database(ConnectionOptions options);
 // Null without that call.
 QueueFacts* queue_facts();
 
+// See presets::require_migrated(). An outage passes, because the command reports that itself.
+void require_current_preset(const std::string& kind);
+
 }  // namespace ql3::cli::oncall

@@ -22,11 +22,8 @@ bool has_trusted_mirror(Connection& connection, const char* relation = "unmirror
   return !fetch(connection, find_trusted, {relation}).empty();
 }
 
-// A watcher of version 1.1.0 creates the view with only three columns, so the others are read
-// through to_jsonb().
 constexpr const char* healthy_jobs_of_kind =
-    " FROM (SELECT pg_catalog.to_jsonb(u) -> 'healthy'::text AS healthy"
-    " FROM ql3_watch.unmirrored_jobs AS u WHERE kind = $1::text OFFSET 0) AS pull";
+    " FROM (SELECT healthy FROM ql3_watch.unmirrored_jobs WHERE kind = $1::text OFFSET 0) AS pull";
 
 }  // namespace
 
@@ -54,10 +51,7 @@ std::vector<Row> read_unmirrored_jobs(Connection& connection) {
   if (!has_trusted_mirror(connection)) return {};
   return fetch(connection,
                "SELECT kind, jobs, " + age_of("counted_at") +
-                   ", later ->> 'left_out'::text, later ->> 'checked_elsewhere'::text,"
-                   " later -> 'healthy'::text -> 'oldest'::text IS NOT NULL FROM "
-                   "ql3_watch.unmirrored_jobs AS u,"
-                   " LATERAL (SELECT pg_catalog.to_jsonb(u) OFFSET 0) AS columns (later)");
+                   ", left_out, checked_elsewhere::text FROM ql3_watch.unmirrored_jobs");
 }
 
 std::vector<Row> read_unmirrored_workers(Connection& connection, const std::string& kind) {

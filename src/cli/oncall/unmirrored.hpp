@@ -8,8 +8,8 @@ namespace ql3::cli::oncall {
 // ql3.history for a FROM clause, without the requeues that the queue's database has not confirmed.
 std::string history_of(Connection& connection);
 
-// Rows of kind, jobs, age, the jobs that are neither healthy nor mirrored, whether only other
-// watchers check them, and whether the oldest are reported. Empty without ql3 watch.
+// Rows of kind, jobs, age, the jobs that are neither healthy nor mirrored, and whether only other
+// watchers check them. Empty without ql3 watch.
 std::vector<Row> read_unmirrored_jobs(Connection& connection);
 
 // Rows for KindCounts::add_group().

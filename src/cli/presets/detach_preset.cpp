@@ -46,17 +46,6 @@ bool detach_preset(const DatabaseOptions& database, const DetachRequest& request
   const std::optional<Preset> preset = preset_named_by(request.kind);
   const std::string kind = preset ? preset->kind : request.kind;
   Connection connection(connection_to(database));
-  if (preset && preset->is_script) {
-    const std::string script = fmt::format("BEGIN;\nSELECT ql3.ql3_detach_source({});\n{}COMMIT;\n",
-                                           sql_literal(kind), preset->remove);
-    if (request.dry_run) {
-      fmt::print("{}", script);
-    } else {
-      connection.run(script, act_limit);
-    }
-    return true;
-  }
-
   std::optional<Queue> queue;
   try {
     queue = queue_to_detach(connection, kind, request.schema);

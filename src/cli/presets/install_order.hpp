@@ -11,8 +11,7 @@ namespace ql3::cli::presets {
 // The adapter of --table.
 inline constexpr const char* table_adapter = "common/table";
 
-// Only ADAPTER.sql, and what the form's folder has under that name. Throws std::invalid_argument
-// for a file with the macros of releases 1.1.0 to 1.5.0.
+// Only ADAPTER.sql, and what the form's folder has under that name.
 SqlFiles adapter_files(const std::string& adapter, Form form);
 
 // Those two among the common files and the generated ones.

@@ -13,20 +13,11 @@ namespace {
 
 constexpr auto placement_limit = std::chrono::seconds(30);
 
-// The third column follows the trust rule of "ql3 run" in release 1.1.0.
 constexpr const char* placement_query = R"(
 SET LOCAL search_path = pg_catalog, pg_temp;
 SELECT has_database_privilege(t.relowner, current_catalog, 'CREATE')
        OR current_setting('is_superuser')::boolean
        OR EXISTS (SELECT FROM pg_namespace WHERE nspname = @home_name@),
-       EXISTS (SELECT FROM pg_class
-                WHERE relnamespace = n.oid AND relname = '@prefix@_incarnations'
-                  AND pg_relation_size(oid) > 0),
-       NOT pg_has_role(t.relowner, (SELECT datdba FROM pg_database
-                                     WHERE datname = current_catalog), 'MEMBER')
-       AND EXISTS (SELECT FROM aclexplode(t.relacl) AS a
-                    WHERE a.privilege_type = 'UPDATE'
-                      AND (a.grantee = 0 OR NOT pg_has_role(a.grantee, t.relowner, 'MEMBER'))),
        (SELECT bool_or(oid IN (@replicated@)) FROM pg_class
          WHERE relnamespace = n.oid AND relname = ANY (@home_names@)) IS TRUE
   FROM pg_class AS t JOIN pg_namespace AS n ON n.oid = t.relnamespace
@@ -70,15 +61,9 @@ std::string choose_home(Connection& connection, Queue& queue) {
   const Result facts = connection.query_script(render(queue, query), placement_limit);
   if (facts.rows() == 0) return {};
   std::string reason;
-  // With --schema, or by the search path, "ql3 run" of release 1.1.0 finds a lease table only in
-  // the queue's schema. Its workers would lose their protection.
   if (!facts.boolean(0, 0)) {
     reason = fmt::format("role \"{}\" cannot create a schema", queue.owner);
   } else if (!was_placed && facts.boolean(0, 1)) {
-    reason = "wrappers of ql3 1.1.0 have used the leases there, and may not find them elsewhere";
-  } else if (!was_placed && queue.installed_revision != 0 && facts.boolean(0, 2)) {
-    reason = "wrappers of ql3 1.1.0 that connect as another role would not trust a new schema";
-  } else if (!was_placed && facts.boolean(0, 3)) {
     reason = "they are replicated";
   }
   queue.settings.own_schema = reason.empty();
@@ -87,7 +72,7 @@ std::string choose_home(Connection& connection, Queue& queue) {
 
 bool adds_tables(Connection& connection, const Queue& queue) {
   // A later revision may add columns.
-  if (queue.installed_revision < queue.preset.revision && !queue.has_known_objects()) return true;
+  if (queue.installed_revision == 0 || queue.needs_migration()) return true;
   constexpr std::string_view creation = "CREATE TABLE IF NOT EXISTS @home@.";
   const std::string script = install_template(queue);
   std::int64_t wanted = 0;

@@ -6,6 +6,7 @@
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
 #include "cli/remedy.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::presets {
 
@@ -25,6 +26,13 @@ ReadyCheck check_preset_objects(Connection& connection, const Queue& queue) {
 }
 
 }  // namespace
+
+void require_migrated(const Queue& queue) {
+  if (!queue.needs_migration()) return;
+  throw StoreError("55000", {fmt::format("kind {} was set up by an earlier release; run {}",
+                                         queue.settings.kind, setup_command(queue.settings.kind)),
+                             "", ""});
+}
 
 std::vector<ReadyCheck> check_revisions(Connection& connection) {
   std::vector<ReadyCheck> checks;

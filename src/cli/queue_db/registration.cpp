@@ -38,9 +38,6 @@ constexpr const char* shared_tables_script =
 constexpr const char* shared_aliases_script =
 #include "cli/queue_db/sql/shared_aliases.sql.inc"
     ;
-constexpr const char* shared_views_script =
-#include "cli/queue_db/sql/shared_views.sql.inc"
-    ;
 constexpr const char* shared_privileges_script =
 #include "cli/queue_db/sql/shared_privileges.sql.inc"
     ;
@@ -48,8 +45,7 @@ constexpr const char* shared_remove_script =
 #include "cli/queue_db/sql/shared_remove.sql.inc"
     ;
 
-// The revision is in a function's body because a dump keeps that, and because version 1.1.0
-// replaces the function when it registers a kind.
+// The revision is in a function's body because a dump keeps that.
 constexpr const char* shared_homes_query = R"(
 WITH objects AS (
   SELECT relnamespace AS home, relname AS name, relowner AS owner, NULL AS body FROM pg_class
@@ -77,9 +73,7 @@ struct SharedHome {
 // In all schemas, or in one.
 std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>* obstacles,
                                      const std::string& schema = {}) {
-  constexpr int objects_of_revision_1 = 6;
-  constexpr int objects_of_revision_2 = 12;
-  constexpr int objects_of_revision_3 = 13;
+  constexpr int shared_object_count = 13;
   const std::string condition =
       schema.empty() ? "true" : "n.nspname = " + presets::sql_literal(schema);
   const Result rows =
@@ -89,9 +83,7 @@ std::vector<SharedHome> shared_homes(Connection& queue, std::vector<std::string>
   for (int row = 0; row < rows.rows(); ++row) {
     SharedHome home{std::string(rows.text(row, 0)), std::string(rows.text(row, 1)),
                     rows.boolean(row, 2), static_cast<int>(rows.integer(row, 3))};
-    const int wanted = home.revision == 2 ? objects_of_revision_2 : objects_of_revision_3;
-    home.is_damaged = home.revision == 1 ? rows.integer(row, 4) != objects_of_revision_1
-                                         : rows.integer(row, 4) < wanted;
+    home.is_damaged = home.revision < shared_revision || rows.integer(row, 4) < shared_object_count;
     const auto [known, is_new] = obstacle_of_owner.try_emplace(home.owner);
     if (is_new) known->second = login_obstacle(queue, home.owner);
     const std::string& obstacle = known->second;
@@ -239,10 +231,6 @@ std::string registration_script(Connection& queue, const SourceName& source,
     note_tables("old_tables");
     add(shared_objects_script);
     if (is_separate) add(shared_aliases_script);
-    // Only a watcher ever had its tables under those names. django-tenants cannot clone a
-    // schema with the views, because it replaces "SCHEMA." in ql3_watch_SCHEMA too.
-    if (is_separate && (!source.by_wrappers() || installed_beside_queue > 0))
-      add(shared_views_script);
     note_tables("own_tables");
     add(presets::common_template("subscribers"));
     add(shared_privileges_script);

@@ -26,7 +26,7 @@ struct SourceName {
   std::string registration = {};  // a UUID, which tells queues of the same kind apart
   std::string owner = {};         // of the shared tables
   int revision = 0;               // of the shared tables
-  bool is_damaged = false;        // one of the shared objects is missing
+  bool is_damaged = false;        // one of the shared objects is missing, or needs a migration
   bool has_holders = false;       // the view is that of --table, whose records list holders
   bool reads_names = false;       // the view is that of a form without a trigger
   std::string job_table = {};     // quoted; of a preset that is about to be registered
@@ -40,7 +40,6 @@ struct SourceName {
   std::string recovery = {};
 
   bool by_wrappers() const { return !recovery.empty(); }
-  bool is_shared() const { return revision >= 2; }
 };
 
 struct RegistrationOptions {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "cli/compat/stored_advice.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::watch {
@@ -126,7 +125,7 @@ std::string array_literal(std::span<const std::string> elements) {
 std::string failure_reason(const std::exception& error) {
   const auto* const store = dynamic_cast<const StoreError*>(&error);
   if (store == nullptr || store->server().message.empty()) return error.what();
-  return compat::with_setup_command(store->server().message);
+  return store->server().message;
 }
 
 }  // namespace ql3::cli::watch

@@ -24,8 +24,6 @@ constexpr const char* source_function_query = R"(
 
 std::string source_function_script(const char* script, const char* suffix, const SourceName& source,
                                    const std::string& call, const std::string& reason) {
-  // Shared tables of revision 1 have no audit log.
-  if (!source.is_shared()) return R"(SELECT '{"result": "unsupported"}')";
   const std::string statement = fill_script(
       source_function_query, {{"transition", name_parts(source.transition)}, {"suffix", suffix}});
   return fill_script(script, {{"home", source.schema},

@@ -14,15 +14,14 @@ std::string latest_report(Connection& queue, const SourceName& source) {
   if (source.is_damaged) return {};
   // A watcher reports every 5 s.
   const std::string query = fmt::format(
-      "SELECT max(seen_at) FROM {}.ql3_watch_{} kind = '{}'"
+      "SELECT max(seen_at) FROM {}.ql3_watch_reports WHERE NOT stopped AND kind = '{}'"
       " AND abs(date_part('epoch', now() - seen_at)) < 13",
-      source.schema, source.is_shared() ? "reports WHERE NOT stopped AND" : "presence WHERE",
-      source.kind);
+      source.schema, source.kind);
   return std::string(query_pinned(queue, set_local_role(source.owner) + query).text(0, 0));
 }
 
 std::string watchers_read_fault(Connection& queue, const SourceName& source) {
-  if (source.is_damaged || !source.is_shared()) return {};
+  if (source.is_damaged) return {};
   const ScriptValues values = {{"reports", source.schema + ".ql3_watch_reports"},
                                {"kind", fmt::format("'{}'", source.kind)}};
   const Result fault =

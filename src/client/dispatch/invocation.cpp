@@ -8,7 +8,6 @@
 #include "client/base/retry.hpp"
 #include "client/base/text.hpp"
 #include "core/limits.hpp"
-#include "client/compat/details.hpp"
 
 namespace ql3 {
 
@@ -29,7 +28,8 @@ DispatchReport report_of(DispatchEnd end, std::string detail) {
 }
 
 DispatchReport report_of_concluded(const ClaimAnswer& answer) {
-  if (detail_means_conflict(answer.detail)) {
+  // libql3 does not check the extension's version, and 1.0.0 reports a conflict only in this text.
+  if (answer.detail.find("; it was another ") != std::string::npos) {
     return report_of(
         DispatchEnd::identity_conflict,
         fmt::format(

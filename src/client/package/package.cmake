@@ -10,7 +10,7 @@ set(ql3_generated ${CMAKE_BINARY_DIR}/package)
 
 # The number in the soname. Increase it, and rename the Debian package, in every release that changes a
 # struct layout, a vtable or an enum value in the installed headers.
-set(ql3_abi_version 2)
+set(ql3_abi_version 3)
 
 add_library(libql3 SHARED $<TARGET_OBJECTS:ql3client> $<TARGET_OBJECTS:ql3core>)
 add_library(ql3::ql3 ALIAS libql3)

@@ -9,7 +9,6 @@
 
 #include "client/base/pipe_signal.hpp"
 #include "client/base/process.hpp"
-#include "client/compat/line_probe.hpp"
 #include "client/probe/json.hpp"
 #include "client/probe/page_lines.hpp"
 #include "client/probe/program.hpp"
@@ -81,18 +80,13 @@ ExecProbe::ExecProbe(const std::string& program)
 
 ProbeAnswer ExecProbe::judge(const Target& target, const ProbeCall& call) {
   const PipeSignalHeld quiet;
-  const auto run = [&](std::string_view terminator, const ProbeCall& limits) -> ProbeRun {
-    ProbeProgram program(path_, environment_);
-    program.say(candidate_json(target).append(terminator));
-    program.end_input();
-    const std::string interruption = hear_out(program, limits);
-    std::string fault = program.end(interruption);
-    const bool wrote_output = !program.output.empty();
-    if (!fault.empty()) return {no_answer(std::move(fault)), interruption.empty(), wrote_output};
-    if (manner_ == Manner::one && answers_pages(program.output)) manner_ = Manner::stays;
-    return {parse_answer(program.output, target), true, wrote_output};
-  };
-  return run_with_either_terminator(run, call, plain_runs_left_);
+  ProbeProgram program(path_, environment_);
+  program.say(candidate_json(target) + "\n\n");
+  program.end_input();
+  std::string fault = program.end(hear_out(program, call));
+  if (!fault.empty()) return no_answer(std::move(fault));
+  if (manner_ == Manner::one && answers_pages(program.output)) manner_ = Manner::stays;
+  return parse_answer(program.output, target);
 }
 
 bool ExecProbe::judge_page(std::span<const Target> page, const PageCall& call) {

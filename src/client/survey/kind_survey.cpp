@@ -213,8 +213,6 @@ KindSurvey::Candidates KindSurvey::list_jobs(const std::vector<SurveyPosition>& 
   std::vector<std::vector<std::string>> wanted(positions.size());
   for (const auto& [identity, worker] : workers_) {
     if (!needs_listing(worker, now)) continue;
-    // The transition would decline these jobs. Their identity changes when the wait is over.
-    if (!worker_of_columns(identity).silence.waits_for.empty()) continue;
     for (const std::size_t batch : worker.batches) wanted[batch].push_back(identity);
   }
   Candidates found;
@@ -245,7 +243,6 @@ void KindSurvey::sort_jobs(const std::string& identity, std::vector<SurveyedJob>
   // A restarted container or a StatefulSet's pod has its predecessor's name, so one identity can
   // have dead old jobs and live new ones. If both ends are dead, the claims check the jobs between.
   const bool all_dead = worker.ends == std::pair(WorkerState::dead, WorkerState::dead);
-  const bool takes_turns = all_dead && worker_of_columns(identity).silence.takes_turns;
   std::vector<Worker> asked;
   if (!all_dead) {
     for (const SurveyedJob& job : jobs) asked.push_back(worker_at(identity, job.started));
@@ -263,7 +260,6 @@ void KindSurvey::sort_jobs(const std::string& identity, std::vector<SurveyedJob>
     const bool is_alive_again = state == WorkerState::alive && job.claimable == Claimable::early;
     if (is_lost || is_alive_again) {
       found.urgent.push_back(std::move(job));
-      if (takes_turns) return;
     } else if (state == WorkerState::unknown && job.claimable == Claimable::now &&
                is_past_patience(worker, now) && job.started <= worker.listed_before &&
                found.unverified.size() < candidates_max) {

@@ -7,7 +7,7 @@
 
 namespace ql3 {
 
-// Empty for the reason of a custom probe, or of a release before 1.6.0.
+// Empty for the reason of a custom probe.
 inline std::string_view code_in(std::string_view reason) {
   constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyz_";
   for (std::size_t at = reason.find(" ["); at != std::string_view::npos;

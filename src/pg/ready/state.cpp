@@ -7,7 +7,6 @@
 #include "pg/recovery/invalid_rows.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/source/index_advice.hpp"
-#include "pg/source/legacy_transition.hpp"
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
 #include "pg/source/transition.hpp"
@@ -176,14 +175,12 @@ bool report_source(readiness& to, const source& each) {
            "Create the function again, or detach and attach with another one.");
     return true;
   }
-  bool const has_legacy_transition = legacy_transition::is_used_by(each);
-  if (has_legacy_transition) to.bad(which, (detail << legacy_transition::risk).view(), legacy_transition::remedy);
   if (is_for_superusers(now)) {
     to.bad(which, superusers_only(each.kind, each.schema, each.name, now.owner).view(),
            "Transfer the view and transition to the owner of the tables (ALTER ... OWNER TO), then attach again.");
     return true;
   }
-  return has_legacy_transition;
+  return false;
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include "pg/session/session.hpp"
 #include "pg/source/index_advice.hpp"
 #include "pg/source/plans.hpp"
-#include "pg/source/legacy_transition.hpp"
 #include "pg/source/reader.hpp"
 #include "pg/source/rights.hpp"
 #include "pg/source/transition.hpp"
@@ -274,7 +273,6 @@ Datum attach_source(FunctionCallInfo fcinfo) {
                     (message_text<128>() << "at most " << sources_max << " sources can be attached").view());
     }
     if (!write_attached(request)) refuse_attached(request.kind);
-    if (request.transition_name) legacy_transition::check_attachment(request.transition, *source_of(request.kind));
     // The script of another extension attaches its source again at a restore, so that is no operator's act.
     if (creating_extension) return;
     audit({"attach", request.kind, {}, {}, {}, attached_json(named, request.transition_name)});

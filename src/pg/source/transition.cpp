@@ -1,7 +1,6 @@
 #include "pg/source/transition.hpp"
 
 #include "pg/server/extension.hpp"
-#include "pg/source/legacy_transition.hpp"
 #include "pg/source/rights.hpp"
 
 extern "C" {
@@ -40,9 +39,7 @@ function_facts look_at(Oid function) {
     HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
     if (!HeapTupleIsValid(tuple)) return facts;
     auto* form = reinterpret_cast<Form_pg_proc>(GETSTRUCT(tuple));
-    bool const takes = form->prokind == PROKIND_FUNCTION &&
-                       (has_argument_types(form, argument_types, argument_count) ||
-                        has_argument_types(form, legacy_transition::argument_types, legacy_transition::argument_count));
+    bool const takes = form->prokind == PROKIND_FUNCTION && has_argument_types(form, argument_types, argument_count);
     facts = {form->proowner, true, takes, form->prorettype == BOOLOID && !form->proretset};
     ReleaseSysCache(tuple);
     return facts;
@@ -56,9 +53,7 @@ Oid find_transition(const source& from) {
   return call([&] {
     List* name = list_make2(makeString(const_cast<char*>(from.transition_schema->data())),
                             makeString(const_cast<char*>(from.transition_name->data())));
-    Oid const current = LookupFuncName(name, argument_count, argument_types, true);
-    if (OidIsValid(current)) return current;
-    return LookupFuncName(name, legacy_transition::argument_count, legacy_transition::argument_types, true);
+    return LookupFuncName(name, argument_count, argument_types, true);
   });
 }
 
@@ -121,9 +116,7 @@ bool transition::call_all(std::span<const judged_incident> incidents, const tran
   for (const judged_incident& about : incidents) {
     if (accepted_ > 0 && clock_now() >= limits.until) break;
     params with;
-    with.text(about.id);
-    if (info.fn_nargs != legacy_transition::argument_count) with.text(about.run_id).time(about.lost_at);
-    with.text(about.verdict);
+    with.text(about.id).text(about.run_id).time(about.lost_at).text(about.verdict);
     if (about.evidence) with.add(*about.evidence);
     else with.null();
     timer.emplace(timeout_ms, limits.total_lock_wait_ms);

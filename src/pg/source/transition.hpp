@@ -116,7 +116,7 @@ class transition {
 // Called once from _PG_init.
 void define_transition_settings();
 
-// The five-argument function of the stored name, else the legacy one, else InvalidOid. REQUIRES: the source has one.
+// The five-argument function of the stored name, else InvalidOid. REQUIRES: the source has one.
 Oid find_transition(const source& from);
 
 // Is the transition that the source was attached with gone? REQUIRES: the source has one.

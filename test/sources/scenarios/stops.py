@@ -10,17 +10,6 @@ QUICK = ("--no-freeze", "--lease", "6s")
 PATIENT = ("--no-freeze", "--lease", "18s")
 
 
-@scenario(lambda source, _: "release 1.1.0 cannot tag a JDBC URL" if source.kind == "db_scheduler" else None, needs_trigger, extended=True)
-def wrapper_of_1_1_0(site):
-    site.supervise()
-    worker = site.hold("old", "job", options=PATIENT, program=build_cli("eea99a7"))
-    command = site.stop_worker("job", "0s")
-    site.same(command.wait(DEADLINE), 1, "the request fails")
-    site.has(command.output(), "old_wrapper: ql3 cannot stop the worker", "the command reports why")
-    site.finish("job")
-    site.same([worker.poll(), site.starts("job")], [None, ["old"]], "the worker keeps running, and finishes the job")
-
-
 @scenario(no_watcher=True)
 def job_finishes_first(site):
     site.supervise()

@@ -48,7 +48,7 @@ class QueueReader {
   // During `use`, the first call of queues() detects them, and all others return that snapshot.
   void with_one_snapshot(const std::function<void()>& use);
 
-  // Whether ql3's table PREFIX_`suffix` exists. Presets of earlier releases lack some.
+  // Whether ql3's table PREFIX_`suffix` exists.
   bool has_table(const presets::Queue& queue, const std::string& suffix);
 
   // See presets::assess_damage().

@@ -130,8 +130,7 @@ WaitingGroup read_blocked(QueueReader& reader, const presets::Queue& queue) {
 }
 
 void mark_busy_queues(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
-  constexpr int first_revision_with_busy_queues = 6;
-  if (queue.installed_revision < first_revision_with_busy_queues) return;
+  if (queue.installed_revision == 0) return;
   for (const nlohmann::json& row :
        reader.rows(queue, "SELECT @home@.@prefix@_busy_queues() AS name")) {
     for (WaitingGroup& group : waiting.stalled) group.is_busy |= group.name == text_of(row, "name");

@@ -9,7 +9,7 @@
 #include "cli/queue_db/wrappers.hpp"
 #include "cli/log.hpp"
 #include "cli/presets/registration.hpp"
-#include "cli/remedy.hpp"
+#include "cli/readiness.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::stores {
@@ -53,14 +53,9 @@ StoreError needs_watchers_host(const watch::SourceName& source) {
             "this command concerns the extension's tables, which the wrappers do not use. "
             "ql3 doctor checks their queues"};
   }
-  return {
-      StoreCode::not_ready,
-      fmt::format("\"ql3 watch\" is not running for this database on this host, as this user and "
-                  "with this QL3_STATE_DIR. Run this command where it runs, or pass its --control "
-                  "database as --dsn{}",
-                  source.is_shared() ? ""
-                                     : ". To make most commands work on any host, " +
-                                           restart_advice(Party::watcher, source.kind))};
+  return {StoreCode::not_ready,
+          "\"ql3 watch\" is not running for this database on this host, as this user and with this "
+          "QL3_STATE_DIR. Run this command where it runs, or pass its --control database as --dsn"};
 }
 
 JobStores::JobStores(Connection& connection, const Parameter& only_kind)
@@ -89,12 +84,9 @@ std::vector<watch::SourceName> JobStores::find_shared(oncall::QueueFacts& facts)
   } else if (presets::has_extension(*control_)) {
     sources = watch::sources_of_wrappers(*control_, only_kind_);
     if (only_kind_ && !sources.empty()) control_ = nullptr;
+    if (control_ != nullptr) require_current_extension(*control_);
   } else {
     sources = usable_sources(*control_);
-    // Watchers of revision 1 publish nothing, so every job would look unsupervised and unchecked.
-    for (const watch::SourceName& source : sources) {
-      if (!source.is_shared()) throw needs_watchers_host(source);
-    }
     // Without any source, the first call of the extension reports that ql3 is not set up.
     if (!sources.empty()) control_ = nullptr;
   }

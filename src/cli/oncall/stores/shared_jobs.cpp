@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/compat/stored_advice.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/oncall/stores/shared_store.hpp"
@@ -86,7 +85,7 @@ class CheckReader {
     job.reason =
         with_code("the job has no recorded worker process that runs under ql3 run", no_worker_code);
     if (const std::optional<Evidence> evidence = incarnation_evidence(job.worker.facts)) {
-      job.reason = compat::with_setup_command(evidence->answer.reason);
+      job.reason = evidence->answer.reason;
       if (evidence->answer.verdict == Verdict::running) job.state = "alive";
       if (evidence->answer.verdict == Verdict::not_running) job.state = "dead";
     }

@@ -44,18 +44,15 @@ std::string reports_of(const watch::SourceName& source) {
   if (source.by_wrappers())
     return "(SELECT * FROM " + source.schema +
            ".ql3_watch_reports WHERE kind = 'ql3 notify') AS own";
-  if (source.is_shared()) return source.schema + ".ql3_watch_reports";
-  return "(SELECT kind, '' AS watcher, seen_at, seen_at AS checked_at, seen_at AS expires_at,"
-         " false AS stopped, NULL::jsonb AS results FROM " +
-         source.schema + ".ql3_watch_presence) AS presence";
+  return source.schema + ".ql3_watch_reports";
 }
 
 const watch::Source& SharedStore::source() {
   if (source_) return *source_;
   if (name_.is_damaged)
-    throw StoreError(
-        "55000",
-        {"one of the tables ql3_watch_* is missing; run " + setup_command(kind()), "", ""});
+    throw StoreError("55000", {"one of the tables ql3_watch_* is missing or outdated; run " +
+                                   setup_command(kind()),
+                               "", ""});
   watch::SourceName name;
   facts_.read([&](inspect::QueueReader& reader) {
     name = oncall::without_aliases(name_, reader.queues());
@@ -80,7 +77,7 @@ std::vector<oncall::Row> SharedStore::read_tables(const std::string& query,
       queue_.call(watch::Scope::shared(name_), filled(query, std::move(values))));
 }
 
-bool SharedStore::can_read_logs() { return name_.is_shared() && !name_.is_damaged; }
+bool SharedStore::can_read_logs() { return !name_.is_damaged; }
 
 std::vector<oncall::Row> SharedStore::read_logs(const std::string& query, const std::string& id) {
   if (!can_read_logs()) return {};

@@ -10,7 +10,7 @@
 
 namespace ql3::cli::stores {
 
-// ql3_watch_reports, or a substitute for watchers of version 1.1.0, which publish no results.
+// The rows of ql3_watch_reports that concern this source.
 std::string reports_of(const watch::SourceName& source);
 
 // A relation for read_tables(), with the row of ql3.backlog that the parked jobs would have.

@@ -89,7 +89,6 @@ bool publish_fault(Remote& queue, const SourceName& source, const std::string& w
       INSERT INTO {0}.ql3_watch_reports
       VALUES ('{1} {4}', {5}, now(), true, NULL, NULL, 0, to_jsonb({3}::text))
           ON CONFLICT (kind, watcher) DO UPDATE SET seen_at = now(), results = excluded.results)";
-  if (!source.is_shared()) return true;
   try {
     queue.call(Scope::shared(source),
                fmt::format(statements, source.schema, source.kind, presets::sql_literal(watcher),
@@ -150,7 +149,6 @@ Recurring Sharing::publication(const Group& group, bool stopped) {
 
 void Sharing::exchange_group(const Group& group, const std::string& requested) {
   const SourceName& source = group.front()->source;
-  if (!source.is_shared()) return;
   const Clock::Time now = BootClock::now();
   std::vector<Parameter> kinds, versions, entries;
   for (Share* share : group) {
@@ -247,7 +245,7 @@ bool Sharing::announce_stop(const std::string& kind) {
         fmt::format("DELETE FROM {}.ql3_watch_reports WHERE kind = '{} unread' AND watcher = {}",
                     share.source.schema, kind, call.argument(self_.name)));
   }
-  if (!share.source.is_shared() || call.is_empty()) return true;
+  if (call.is_empty()) return true;
   try {
     queue_.call(Scope::shared(share.source), call.plain_script());
   } catch (const StoreError& error) {

@@ -25,7 +25,6 @@ EXCEPT SELECT kind FROM ql3_watch.jobs WHERE verdict IS NOT NULL)";
 
 // No requeue is possible without the logs, so their loss must be noticed before a worker dies.
 std::string and_logs_exist(const Source& source) {
-  if (!source.is_shared()) return "";
   return fmt::format(
       " AND NOT EXISTS (SELECT FROM {0}.ql3_watch_history, {0}.ql3_watch_events WHERE false)",
       source.schema);
@@ -77,13 +76,10 @@ void Synchronizer::repeat_holds(const Source& source, const std::string& holds) 
 // An event is read before the hold that it describes, so the log is never ahead of the holds.
 std::string Synchronizer::exchange_holds(Tracked& kind) {
   const Source& source = kind.source;
-  Parameter events, last_event;
-  if (source.is_shared()) {
-    const Result unsent = control("SELECT * FROM ql3_watch.unsent_events($1, $2)",
-                                  {source.kind, source.registration});
-    events = unsent.optional_text(0, 0);
-    last_event = unsent.optional_text(0, 1);
-  }
+  const Result unsent =
+      control("SELECT * FROM ql3_watch.unsent_events($1, $2)", {source.kind, source.registration});
+  const Parameter events = unsent.optional_text(0, 0);
+  const Parameter last_event = unsent.optional_text(0, 1);
   const Result changes = control("SELECT * FROM ql3_watch.hold_changes($1)", {source.kind});
   std::string script;
   if (!changes.is_null(0, 0) || !changes.is_null(0, 1)) {
