@@ -49,7 +49,8 @@ std::string own_pid_namespace() {
   return std::filesystem::read_symlink("/proc/self/ns/pid", error);
 }
 
-// The kernel kills all processes of a PID namespace when the first one ends.
+}  // namespace
+
 bool container_ends_with_wrapper() {
   if (getpid() == 1) return true;
   if (getppid() != 1 || own_proc_entry() != std::to_string(getpid())) return false;
@@ -57,8 +58,6 @@ bool container_ends_with_wrapper() {
   return is_minimal_init("1") &&
          std::ranges::count(all_proc_entries(), "1", &ProcessEntry::parent) == 1;
 }
-
-}  // namespace
 
 std::string obstacle_to_proof(const Descriptor& file, const std::string& tag) {
   if (!has_local_locks(file)) return "the directory is not on a local file system";

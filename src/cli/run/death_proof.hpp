@@ -10,6 +10,10 @@
 
 namespace ql3::cli::wrapper {
 
+// The kernel kills all processes of a PID namespace when the first one ends.
+// REQUIRES: this is the outer process.
+bool container_ends_with_wrapper();
+
 // Why no successor could use the lock on this file; empty if one can.
 std::string obstacle_to_proof(const Descriptor& file, const std::string& tag);
 

@@ -68,28 +68,6 @@ bool stop_descendants() {
   return true;
 }
 
-void kill_families(std::set<std::string> members) {
-  for (const std::string& name : members) signal_proc_entry(name, SIGSTOP);
-  for (bool found_new = !members.empty(); found_new;) {
-    found_new = false;
-    for (const ProcessEntry& entry : descendant_proc_entries()) {
-      if (!members.contains(entry.parent) || !members.insert(entry.name).second) continue;
-      // One that cannot be stopped could fork forever.
-      found_new = signal_proc_entry(entry.name, SIGSTOP) || found_new;
-    }
-  }
-  for (const std::string& name : members) signal_proc_entry(name, SIGKILL);
-}
-
-std::set<std::string> descendants_heeding(int signal) {
-  std::set<std::string> names;
-  for (const ProcessEntry& entry : descendant_proc_entries()) {
-    const std::uint64_t ignored = proc_status_number(entry.name, "SigIgn", 16).value_or(0);
-    if (((ignored >> (signal - 1)) & 1U) == 0) names.insert(entry.name);
-  }
-  return names;
-}
-
 std::string obstacle_to_freezing() {
   if (own_proc_entry().empty()) return "/proc is not mounted";
   if (has_own_capability(CAP_KILL)) return {};

@@ -2,7 +2,6 @@
 // The caller must be a subreaper, so that orphans remain its descendants.
 #pragma once
 
-#include <set>
 #include <string>
 
 #include <sys/types.h>
@@ -17,13 +16,6 @@ void signal_descendants(int signal);
 
 // Sends SIGSTOP until no new descendant appears. False if one could not be stopped.
 bool stop_descendants();
-
-// Kills these descendants and their own. All are stopped first, so that none can react to the end
-// of another.
-void kill_families(std::set<std::string> members);
-
-// The entries in /proc of those that do not ignore the signal.
-std::set<std::string> descendants_heeding(int signal);
 
 // Why a descendant could escape a freeze, or the kernel's SIGKILL when this process dies. Empty if
 // none can.

@@ -13,6 +13,7 @@ struct Inherited {
   sigset_t signal_mask;
   sighandler_t child_handler;  // SIG_DFL or SIG_IGN
   pid_t process_group;
+  bool ends_container;
   ServiceUnit unit;
 };
 

@@ -64,6 +64,7 @@ class Keeper {
         tree_(launch, inherited),
         terminal_(pipes.terminal, tree_.command()),
         lease_(launch.watchdog_delay()),
+        shutdown_(launch, tree_, lease_, inherited),
         registry_(launch),
         renewer_(launch, registry_, lease_) {
     retitle_helper_process("keeper");
@@ -100,6 +101,7 @@ class Keeper {
     for (const Lease::Stop& stop : lease.stops) begin_stop(stop);
     const Shutdown::Step ending = phase_ == Phase::killed ? Shutdown::Step{} : shutdown_.step();
     if (!ending.reason_to_kill.empty()) kill(ending.reason_to_kill);
+    if (ending.releases_outer) release_outer();
     std::optional<Clock::Time> next;
     if (phase_ != Phase::killed) next = enforce(lease);
     if (phase_ == Phase::killed) {
@@ -189,6 +191,20 @@ class Keeper {
     log::warn("killing the worker: {}", reason);
   }
 
+  // The outer process exits as the command has, so the platform treats the leftovers as it would
+  // without the wrapper. This process stays with them, so their jobs are not requeued.
+  void release_outer() {
+    if (from_outer_ >= 0 && getppid() == launch_.self.pid) {
+      log::warn(
+          "the command has exited and left other processes behind, which ql3 run does not signal; "
+          "if one is the worker, start it with exec");
+      tree_.leave_terminal();
+      if (sigqueue(launch_.self.pid, SIGRTMIN, {.sival_int = tree_.status().value_or(0)}) == 0)
+        from_outer_ = -1;
+    }
+    tree_.guard_all_groups();
+  }
+
   void wait(std::optional<Clock::Time> until) {
     const itimerspec setting = timer_setting(until);
     checked(timerfd_settime(timer_.number(), TFD_TIMER_ABSTIME, &setting, nullptr),
@@ -227,16 +243,13 @@ class Keeper {
   }
 
   void note_terminal_signals() {
-    for (const int signal : terminal_.take(tree_.status().has_value())) {
-      note_signal(signal);
-      if (is_stop_signal(signal)) shutdown_.delivered_by_terminal();
-    }
+    for (const int signal : terminal_.take(tree_.status().has_value())) note_signal(signal);
   }
 
   void note_signal(int signal) {
     if (may_mean_stop(signal)) renewer_.note_shutdown(is_stop_signal(signal));
     if (!is_stop_signal(signal)) return;
-    shutdown_.request(signal);
+    shutdown_.request();
     if (phase_ == Phase::frozen) kill("it was told to shut down while frozen");
     finish_resuming();
   }
@@ -266,7 +279,6 @@ class Keeper {
     while (const auto due = relay_.take(BootClock::now())) {
       if (due->addressee == Addressee::wrapper) tree_.forward(due->signal);
       if (due->addressee == Addressee::group) tree_.forward_to_group(due->signal);
-      if (is_stop_signal(due->signal)) shutdown_.delivered(due->addressee);
     }
   }
 
@@ -291,7 +303,7 @@ class Keeper {
   Descriptor signals_ = keeper_signals();
   Descriptor timer_{checked(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC), "timerfd_create")};
   SignalRelay relay_;
-  Shutdown shutdown_{launch_, tree_, lease_};
+  Shutdown shutdown_;
   Phase phase_ = Phase::running;
   Clock::Time frozen_at_;
   std::optional<GradualResume> resuming_;

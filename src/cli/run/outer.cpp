@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/log.hpp"
+#include "cli/run/death_proof.hpp"
 #include "cli/run/descendants.hpp"
 #include "cli/run/exit_record.hpp"
 #include "cli/run/group_sentinel.hpp"
@@ -45,19 +46,21 @@ void stop_like_worker(int signal) {
   sigprocmask(SIG_BLOCK, &one, nullptr);
 }
 
-// Returns the keeper's wait status.
+// Returns the keeper's wait status, or exits when the keeper says so.
 int relay_until_keeper_ends(pid_t keeper, int pipe, const sigset_t& signals,
-                            const NotifyRelay& notifications) {
+                            const ServiceUnit& unit) {
   for (;;) {
     siginfo_t info{};
     const int signal = sigwaitinfo(&signals, &info);
     if (signal == SIGIO && info.si_code == SI_KERNEL) {
-      notifications.relay_in_outer();
+      unit.notifications().relay_in_outer();
     } else if (signal == SIGCHLD) {
       int status = 0;
       for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
         if (child == keeper) return status;
       }
+    } else if (signal == SIGRTMIN && info.si_pid == keeper) {
+      unit.exit_like_worker(info.si_value.sival_int, false);
     } else if (signal > 0 && info.si_pid == keeper) {
       stop_like_worker(signal);
       if (signal == SIGTSTP) send_to_keeper(pipe, SIGCONT);
@@ -149,6 +152,7 @@ int run_outer(const Launch& launch) {
   sigprocmask(SIG_SETMASK, &all, &inherited.signal_mask);
   inherited.child_handler = std::signal(SIGCHLD, SIG_DFL);
   inherited.process_group = getpgrp();
+  inherited.ends_container = container_ends_with_wrapper();
 
   warn_of_shell_above();
   const StateFile state(launch);
@@ -163,8 +167,7 @@ int run_outer(const Launch& launch) {
     start_without_keeper(launch, inherited, state, error.what());
   }
 
-  const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all,
-                                             inherited.unit.notifications());
+  const int status = relay_until_keeper_ends(keeper, relay.write_end.number(), all, inherited.unit);
   sentinels.reset();
   if (WIFEXITED(status)) {
     take_back_terminal();

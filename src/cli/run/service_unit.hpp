@@ -15,6 +15,7 @@ class ServiceUnit {
   ServiceUnit();
 
   const NotifyRelay& notifications() const { return notifications_; }
+  bool was_started_as_unit() const { return final_signal_ != nullptr; }
 
   // In the worker's process: gives it the notification socket, the watchdog and the sockets of
   // socket activation, which the environment assigns to the outer process.

@@ -62,7 +62,7 @@ void warn_of_shell_above() {
   if (!top_shell || !gets_stop_signal(*top_shell)) return;
   log::warn(
       "a deploy may count as a crash, because the shell that started ql3 run does not pass SIGTERM "
-      "on; write \"exec ql3 run\", and move any pipeline into the command after \"--\"");
+      "on; write \"exec ql3 run\", and replace \"| tee log\" with \"> >(tee log)\" in bash");
 }
 
 }  // namespace ql3::cli::wrapper

@@ -1,13 +1,11 @@
 #include "cli/run/worker_tree.hpp"
 
-#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <functional>
 #include <string>
+#include <system_error>
 #include <tuple>
-#include <vector>
 
 #include <fcntl.h>
 #include <sys/prctl.h>
@@ -57,7 +55,7 @@ WorkerTree::WorkerTree(const Launch& launch, const Inherited& inherited)
   command_ = checked(fork(), "fork");
   if (command_ == 0) become_worker(launch, inherited, gate_);
   checked(setpgid(command_, command_), "setpgid");
-  death_guard_ = pipe_that_kills(command_);
+  death_guards_[command_] = pipe_that_kills(command_);
 }
 
 void WorkerTree::start() {
@@ -80,13 +78,9 @@ bool WorkerTree::reap() {
   }
 }
 
-void WorkerTree::forward(int signal) {
-  if (status_ && signal == SIGCONT) {
-    signal_descendants(signal);
-  } else if (status_) {
-    signalled_orphans_.erase(signal);
-    forward_to_new_orphans(signal, Orphans::all);
-  } else if (signal == SIGCONT) {
+void WorkerTree::forward(int signal) const {
+  if (status_) return;
+  if (signal == SIGCONT) {
     hand_over_terminal();
     signal_group(signal);
   } else {
@@ -94,34 +88,39 @@ void WorkerTree::forward(int signal) {
   }
 }
 
-void WorkerTree::forward_to_group(int signal) {
+void WorkerTree::forward_to_group(int signal) const {
+  if (status_) return signal_group(signal);
   // The command has not been reaped, so the group's number is still its own.
-  if (status_ || getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
+  if (getpgid(command_) != command_ || ::kill(-command_, signal) != 0) forward(signal);
 }
 
-void WorkerTree::forward_to_new_orphans(int signal, Orphans which) {
-  const std::string self = own_proc_entry();
+void WorkerTree::leave_terminal() const {
+  return_terminal();
+  // While their parent is in its session, the terminal would stop the leftovers that use it.
+  if (setpgid(0, outer_group_) == 0) setsid();
+}
+
+// The outer process can no longer kill the leftovers if this one dies.
+void WorkerTree::guard_all_groups() {
   // In the /proc of an outer PID namespace, the numbers mean other processes.
-  if (which == Orphans::outside_group && self != std::to_string(getpid())) return;
-  const auto is_addressed = [&](const ProcessEntry& entry) {
-    return entry.parent == self &&
-           (which == Orphans::all || getpgid(std::stoi(entry.name)) != command_);
-  };
-  std::vector<ProcessEntry> due = descendant_proc_entries();
-  std::erase_if(due, std::not_fn(is_addressed));
-  if (is_stop_signal(signal)) readers_.prepare_stop(due, is_addressed);
-  // The newest come first, because a reader whose pipe cannot be held must end before its writer.
-  std::ranges::reverse(due);
-  for (const ProcessEntry& entry : due) {
-    if (readers_.contains(entry.name)) continue;
-    if (signalled_orphans_[signal].insert(entry.name).second) signal_proc_entry(entry.name, signal);
+  if (own_proc_entry() != std::to_string(getpid())) return;
+  std::erase_if(death_guards_,
+                [](const auto& guard) { return ::kill(-guard.first, 0) != 0 && errno == ESRCH; });
+  for (const ProcessEntry& entry : sampled_descendant_entries()) {
+    const pid_t group = getpgid(std::stoi(entry.name));
+    if (group <= 1 || group == outer_group_ || death_guards_.contains(group)) continue;
+    try {
+      death_guards_[group] = pipe_that_kills(group);
+    } catch (const std::system_error&) {
+      continue;  // the group has just ended
+    }
   }
 }
 
 bool WorkerTree::freeze() const {
   signal_group(SIGSTOP);
   // Ctrl-C must reach a process that can act on it.
-  if (tcgetpgrp(STDIN_FILENO) == command_) tcsetpgrp(STDIN_FILENO, outer_group_);
+  return_terminal();
   return stop_descendants();
 }
 
@@ -148,7 +147,11 @@ void WorkerTree::signal_group(int signal) const {
 }
 
 void WorkerTree::hand_over_terminal() const {
-  if (tcgetpgrp(STDIN_FILENO) == outer_group_) tcsetpgrp(STDIN_FILENO, command_);
+  if (!status_ && tcgetpgrp(STDIN_FILENO) == outer_group_) tcsetpgrp(STDIN_FILENO, command_);
+}
+
+void WorkerTree::return_terminal() const {
+  if (tcgetpgrp(STDIN_FILENO) == command_) tcsetpgrp(STDIN_FILENO, outer_group_);
 }
 
 // The shell watches the outer process, so that one must stop too after Ctrl-Z.

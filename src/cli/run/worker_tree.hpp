@@ -3,14 +3,11 @@
 
 #include <map>
 #include <optional>
-#include <set>
-#include <string>
 
 #include <sys/types.h>
 
 #include "cli/run/inherited.hpp"
 #include "cli/run/launch.hpp"
-#include "cli/run/pipe_readers.hpp"
 #include "client/base/process.hpp"
 
 namespace ql3::cli::wrapper {
@@ -31,15 +28,13 @@ class WorkerTree {
   // The command's wait status, once it has ended.
   std::optional<int> status() const { return status_; }
 
-  // Signals the command, or the orphans if the command has ended. Their own children, such as a
-  // program that a job runs, are theirs to stop.
-  void forward(int signal);
+  // Signals the command, unless it has ended. No other process gets a signal that is meant for it.
+  void forward(int signal) const;
   // The same for the command's process group.
-  void forward_to_group(int signal);
-  // Signals the orphans that this signal has not been forwarded to, except the readers of pipes.
-  enum class Orphans { all, outside_group };
-  void forward_to_new_orphans(int signal, Orphans which);
-  PipeReaders& readers() { return readers_; }
+  void forward_to_group(int signal) const;
+  // These two are for a keeper that outlives the outer process. Repeat the second for new groups.
+  void leave_terminal() const;
+  void guard_all_groups();
   // False if a process could not be stopped.
   bool freeze() const;
   void resume() const;
@@ -48,15 +43,14 @@ class WorkerTree {
  private:
   void signal_group(int signal) const;
   void hand_over_terminal() const;
+  void return_terminal() const;
   void report_stop(int signal) const;
 
   pid_t outer_group_;
   pid_t command_ = 0;  // also the process group
   Pipe gate_ = Pipe::make();
-  Pipe death_guard_;
+  std::map<pid_t, Pipe> death_guards_;  // by process group
   std::optional<int> status_;
-  std::map<int, std::set<std::string>> signalled_orphans_;  // their entries in /proc, by signal
-  PipeReaders readers_;
 };
 
 }  // namespace ql3::cli::wrapper
