@@ -22,9 +22,14 @@ void Shutdown::request() {
   if (!requested_at_) requested_at_ = BootClock::now();
 }
 
+void Shutdown::forward(int signal) {
+  if (is_stop_signal(signal) && !tree_.status()) heirs_.find(tree_.command(), signal);
+  tree_.forward(signal);
+}
+
 void Shutdown::stop_for_job(Milliseconds grace) {
   // Many workers take a second signal as an order to abandon their jobs.
-  if (!requested()) tree_.forward(SIGTERM);
+  if (!requested()) forward(SIGTERM);
   grace_end_ = earliest_time(grace_end_, BootClock::now() + grace);
 }
 
@@ -61,6 +66,12 @@ Shutdown::Step Shutdown::step_without_stop_signal(Clock::Time now, Clock::Time e
 Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status) {
   if (!command_ended_at_) command_ended_at_ = now;
   if (!requested()) return step_without_stop_signal(now, *command_ended_at_, command_status);
+  // Elsewhere the worker would run on, and a signal could make it abandon its job.
+  const bool faces_kill = ends_container_ || is_unit_ || !requested_at_;
+  if (faces_kill && heirs_.pass_signal_on()) {
+    command_ended_at_.reset();
+    return {{}, now + Milliseconds(100)};
+  }
   // A container would end here without the wrapper. Killing its processes first lets the wrapper
   // record their end. After a stop by ql3, the platform must be able to replace the worker.
   if (ends_container_ || !requested_at_) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/run/heirs.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/worker_tree.hpp"
@@ -20,6 +21,8 @@ class Shutdown {
         is_unit_(inherited.unit.was_started_as_unit()) {}
 
   void request();
+  // Forwards a signal to the command alone.
+  void forward(int signal);
   // Sends SIGTERM unless a stop signal has come before, and has the tree killed after `grace`.
   void stop_for_job(Milliseconds grace);
   bool is_for_job() const { return grace_end_.has_value(); }
@@ -41,6 +44,7 @@ class Shutdown {
   Lease& lease_;
   bool ends_container_;
   bool is_unit_;
+  Heirs heirs_;
   std::optional<Clock::Time> requested_at_;  // by a signal to the wrapper
   std::optional<Clock::Time> grace_end_;
   std::optional<Clock::Time> command_ended_at_;

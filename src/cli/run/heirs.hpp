@@ -1,0 +1,25 @@
+// The worker below `sh -c` or `npm start`. Bash and BusyBox replace themselves with the last
+// command of such a line, so it gets the stop signal. Debian's sh stays, and dies of that signal.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include <sys/types.h>
+
+namespace ql3::cli::wrapper {
+
+class Heirs {
+ public:
+  // Call it just before the command alone gets this stop signal.
+  void find(pid_t command, int signal);
+  // Signals each heir once, when it has lost its parent. False if none is left.
+  bool pass_signal_on();
+
+ private:
+  int signal_ = 0;
+  std::set<std::string> living_;  // their entries in /proc
+  std::set<std::string> signalled_;
+};
+
+}  // namespace ql3::cli::wrapper
