@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -102,11 +103,12 @@ Run declare_wrapper(CLI::App& app) {
   app.add_flag("--no-freeze", launch.no_freeze,
                "only record exits: never freeze the worker, and never presume it dead")
       ->excludes(presume);
-  add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
-               "without --presume-dead or --no-freeze, freeze the worker when its lease has not "
-               "been renewed for this long (default 30s)")
-      ->excludes(presume)
-      ->group("Advanced");
+  CLI::Option* const lease =
+      add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
+                   "freeze the worker when its lease has not been renewed for this long, so that "
+                   "a killed container's jobs can be requeued (such as 30s)")
+          ->excludes(presume)
+          ->group("Advanced");
   add_duration(app, "--stop-timeout", launch.stop_timeout, std::chrono::milliseconds(500),
                std::chrono::hours(24),
                "kill the worker this long after SIGTERM or SIGINT, and record its exit; set it "
@@ -133,7 +135,14 @@ Run declare_wrapper(CLI::App& app) {
   app.footer(
       "Exits with the worker's status. Connect as the worker's database role.\n\n"
       "Example:\n  ql3 run --presume-dead 60s -- node worker.js");
-  return [options] { return wrap_worker(*options); };
+  return [options, lease] {
+    // Beside --no-freeze, --lease only sets how often the wrapper reports.
+    if (lease->count() == 0) {
+      const bool was_given = std::exchange(options->launch.no_freeze, true);
+      options->launch.is_mode_unstated = !was_given && options->presume_after == Milliseconds(0);
+    }
+    return wrap_worker(*options);
+  };
 }
 
 const Command wrapper_command(

@@ -35,6 +35,7 @@ struct Launch {
   std::vector<std::string> schemas;  // empty: all trusted ones
   Milliseconds lease = std::chrono::seconds(30);
   bool no_freeze = false;
+  bool is_mode_unstated = false;
   std::optional<Milliseconds> presume_after;  // --presume-dead, which implies no_freeze
   bool trust_pooler = false;
   Milliseconds stop_timeout{0};  // zero: none
