@@ -27,7 +27,7 @@ BEGIN
        AND (i.presumed_at < now() - interval '3 s' OR route.refused_at > now() - interval '10 s') IS NOT TRUE
      ORDER BY 2
   LOOP
-    EXIT WHEN (late.time_left <= interval '15 s') IS NOT TRUE;
+    EXIT WHEN (late.time_left <= interval '65 s') IS NOT TRUE;
     IF ql3_home.incarnation_has_job(left(late.id, 20)) THEN
       RETURN greatest(ceil(date_part('epoch', late.time_left) * 1000), 0);
     END IF;

@@ -97,9 +97,12 @@ Run declare_wrapper(CLI::App& app) {
   app.positionals_at_end();
   CLI::Option* const presume = add_duration(
       app, "--presume-dead", options->presume_after, presumption_lease, std::chrono::hours(24),
-      "requeue the worker's jobs once it has been silent for this long, or all its connections "
-      "have been closed for a tenth of it (at least 7 s); the worker is never frozen (recommended: "
-      "60s)");
+      "requeue the worker's jobs once it has been silent for this long; the worker is never "
+      "frozen (recommended: 60s)");
+  app.add_flag("--presume-closed", launch.presumes_closed,
+               "also requeue them once all its connections have been closed for a tenth of that "
+               "time (at least 7 s)")
+      ->needs(presume);
   app.add_flag("--no-freeze", launch.no_freeze,
                "only record exits: never freeze the worker, and never presume it dead")
       ->excludes(presume);

@@ -11,7 +11,7 @@ namespace ql3::cli::findings {
 namespace {
 
 // What a wrapper that stays after its run can add; see src/cli/run/last_duties.cpp.
-constexpr std::int64_t stay_seconds = 14;
+constexpr std::int64_t stay_seconds = 64;
 // One run that has finished may be a worker that was restarted.
 constexpr std::size_t scheduled_runs_min = 2;
 

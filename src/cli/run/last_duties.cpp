@@ -31,7 +31,7 @@ constexpr Milliseconds hurried_limit{500};
 // After a scale to zero, no other wrapper is left. Another's check can hold the lock for 4 s.
 constexpr std::chrono::seconds own_job_limit{5};
 // queues/common/successor.sql has the same limit.
-constexpr std::chrono::seconds stay_limit{15};
+constexpr std::chrono::seconds stay_limit{65};
 // For the turn that makes the presumption, and the requeue.
 constexpr std::chrono::seconds stay_margin{1};
 constexpr std::chrono::seconds locked_out_run_max{10};

@@ -37,6 +37,7 @@ struct Launch {
   bool no_freeze = false;
   bool is_mode_unstated = false;
   std::optional<Milliseconds> presume_after;  // --presume-dead, which implies no_freeze
+  bool presumes_closed = false;               // --presume-closed
   bool trust_pooler = false;
   Milliseconds stop_timeout{0};  // zero: none
   std::string state_directory;   // empty: none
