@@ -3,6 +3,7 @@
 
 DROP FUNCTION IF EXISTS
   ql3_home.incarnation(),
+  ql3_home.database_id(),
   ql3_home.incarnation_register(text, interval, text, integer, interval, boolean),
   ql3_home.incarnation_renew(text, boolean),
   ql3_home.incarnation_exit(text, integer),

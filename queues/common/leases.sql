@@ -55,8 +55,21 @@ ALTER TABLE ql3_home.incarnations
   ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
   ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
 
--- This table's OID at the last renewal. With it, the screens tell a restored row from a wrapper's report.
-ALTER TABLE ql3_home.incarnations ADD COLUMN IF NOT EXISTS renewed_in oid;
+-- This table's OID and database_id() at the last renewal. A row with others was copied here, so its silence
+-- means nothing. A failover keeps both.
+ALTER TABLE ql3_home.incarnations ADD COLUMN IF NOT EXISTS renewed_in oid, ADD COLUMN IF NOT EXISTS renewed_db text;
+
+-- Two new servers give the same dump the same OIDs. A provider may hide the system identifier.
+CREATE OR REPLACE FUNCTION ql3_home.database_id() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
+DECLARE
+  server text;
+BEGIN
+  IF has_function_privilege('pg_control_system()', 'EXECUTE') THEN
+    server := (SELECT system_identifier FROM pg_control_system());
+  END IF;
+  RETURN concat(server, '/') || (SELECT oid FROM pg_database WHERE datname = current_database());
+END $ql3$;
 
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
 CREATE OR REPLACE FUNCTION ql3_home.incarnation_guard() RETURNS trigger
@@ -213,7 +226,8 @@ BEGIN
   END IF;
   UPDATE ql3_home.incarnations
      SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
-         server_started = pg_postmaster_start_time(), renewed_in = tableoid
+         server_started = pg_postmaster_start_time(), renewed_in = tableoid,
+         renewed_db = (SELECT ql3_home.database_id())
    WHERE id = me.id;
 
   -- The longer of the two leases applies: a caller with a long lease overlooks short outages.
@@ -223,6 +237,7 @@ BEGIN
            SELECT id FROM ql3_home.incarnations
             WHERE role = session_user AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5
               AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
+              AND (renewed_in = tableoid AND renewed_db = (SELECT ql3_home.database_id())) IS NOT FALSE
               FOR UPDATE SKIP LOCKED));
 
   PERFORM FROM ql3_home.incarnations
