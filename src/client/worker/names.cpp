@@ -66,6 +66,7 @@ Worker parse_host_and_pid(std::string_view name) {
     const auto parsed = std::from_chars(name.data() + colon + 1, end, pid);
     if (parsed.ec == std::errc() && parsed.ptr == end && pid >= 0) {
       worker.pid = pid;
+      worker.pid_is_from_name = true;
       name = name.substr(0, colon);
     }
   }

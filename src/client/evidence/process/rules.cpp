@@ -258,6 +258,12 @@ class ProcessCase {
                       "has lost its process, use ql3 requeue --stop-worker",
                       worker_.pid, worker_.host));
     }
+    if (worker_.pid_is_from_name && !seen_anywhere()) {
+      return unverifiable_worker(fmt::format(
+          "process {} was never seen on {}, and the number in the worker's name may be a port: let "
+          "the connection carry the tag of ql3 run",
+          worker_.pid, worker_.host));
+    }
     if (needs_sighting() && !seen_anywhere()) {
       return unverifiable_worker(
           fmt::format("{}:{} is ambiguous and was never seen alive on {}: {}", worker_.host,
