@@ -4,6 +4,9 @@
 -- running it. That also fills failed_jobs and calls failed(), so there is no Fail here.
 -- PHP serializes a private or protected property with zero bytes, and PostgreSQL rejects JSON that has
 -- their escape anywhere. So the payload is read with spaces in their place.
+-- A dead worker's locks and rate limits outlive it, so a job is due when the default retry_after would have ended.
+-- If its retryUntil ends by then, it does not wait at all, because a job that is due only at that time would fail.
+-- A pattern reads that number, because a payload that PostgreSQL rejects as JSON must not keep a job from its requeue.
 --
 -- Releases: Laravel 8 and later
 -- Schema: public
@@ -12,7 +15,10 @@
 -- Columns: jobs available_at:integer created_at:integer
 -- Queue: queue
 -- Running: reserved_at IS NOT NULL
--- Requeue: reserved_at = NULL
+-- Requeue: reserved_at = NULL, available_at = CASE
+-- Requeue: WHEN substring(payload::text FROM '"retryUntil": ?([0-9]+)')::numeric OPERATOR(pg_catalog.<=) (reserved_at OPERATOR(pg_catalog.+) 90)
+-- Requeue: THEN available_at ELSE reserved_at OPERATOR(pg_catalog.+) 90 END
+-- Former-requeue: reserved_at = NULL
 -- Type: pg_catalog.replace(payload::text, E'\\u0000', E'\\u0020')::json OPERATOR(pg_catalog.->>) 'displayName'
 -- Former-type: payload::json OPERATOR(pg_catalog.->>) 'displayName'
 -- Waiting: reserved_at IS NULL
@@ -24,8 +30,9 @@
 -- A death or a deploy uses one try. With the default of one try, Laravel then fails the job.
 -- Timeout: Laravel still restarts a live job after retry_after (90 s). Once every worker has
 -- --presume-dead, raise it above your longest job.
--- Locks: a requeued job meets any lock or rate limit that its dead worker left. ql3 waits only for
--- WithoutOverlapping in the table cache_locks. See "Locks and rate limits" in docs/2-deploy/queues.md.
+-- Locks: a requeued job is due 90 s after its attempt began, to outlast its locks and rate limits.
+-- For longer ones, see "Locks and rate limits" in docs/2-deploy/queues.md. If you have none, add
+-- --preset laravel --requeue "reserved_at = NULL, available_at = available_at"
 
 -- Section: install
 -- Laravel's retry_after (90 s) would take a job during the spread, and its death would not count.
@@ -41,6 +48,7 @@ DECLARE
   -- Most requeues meet no such lock at all, which a batch finds out once.
   locks text := current_setting('ql3_cache.locks', true);
   job record;
+  halfway float8;
 BEGIN
   IF locks = 'none' THEN
     RETURN NULL;
@@ -55,8 +63,14 @@ BEGIN
       RETURN NULL;
     END IF;
   END IF;
-  SELECT id::bigint, replace(payload::text, E'\\u0000', E'\\u0020')::json AS fields, reserved_at::bigint + 86400 AS day_end
+  SELECT id::bigint, replace(payload::text, E'\\u0000', E'\\u0020')::json AS fields, reserved_at::bigint + 86400 AS day_end,
+         attempts::integer
     INTO job FROM ql3_home.find_row(NULL::ql3_queue.jobs, job_id, job_keys);
+  -- Laravel fails a job without a try before its middleware runs. A user's own --requeue may give the try back.
+  IF job.fields ->> 'retryUntil' IS NULL AND job.attempts >= nullif((job.fields ->> 'maxTries')::integer, 0)
+     AND NOT ql3_given.has_own_requeue() THEN
+    RETURN NULL;
+  END IF;
   -- All listeners share one of Laravel's own classes, and so do all mails. Their middleware is in the payload, unless that is encrypted.
   -- WithoutOverlapping and its subclasses have both of these properties.
   IF starts_with(job.fields #>> '{data, commandName}', E'Illuminate\\') AND starts_with(job.fields #>> '{data, command}', 'O:')
@@ -64,11 +78,14 @@ BEGIN
           OR strpos(job.fields #>> '{data, command}', '"releaseAfter"') = 0) THEN
     RETURN NULL;
   END IF;
-  RETURN (SELECT to_timestamp(max(expiration)) - now() FROM ql3_queue.cache_locks
+  -- A later lock may be another job's, so it may use at most half of the time until retryUntil. The first is always awaited.
+  halfway := coalesce(((job.fields ->> 'retryUntil')::numeric + date_part('epoch', now())) / 2, job.day_end);
+  RETURN (SELECT to_timestamp(coalesce(max(expiration) FILTER (WHERE expiration <= halfway), min(expiration))) - now()
+            FROM ql3_queue.cache_locks
            WHERE strpos(key, (SELECT 'laravel-queue-overlap:' || (job.fields #>> '{data, commandName}') || ':')) > 0
              AND age(xmin) < (SELECT age(j.xmin) FROM ql3_queue.jobs AS j WHERE j.id = job.id)
              AND expiration < (SELECT least(job.day_end, (job.fields ->> 'retryUntil')::numeric)));
-EXCEPTION WHEN syntax_error_or_access_rule_violation OR data_exception THEN
+EXCEPTION WHEN syntax_error_or_access_rule_violation OR data_exception OR feature_not_supported THEN
   RETURN NULL;  -- The table or the payload is not Laravel's, which must not keep the job from its requeue.
 END $$;
 

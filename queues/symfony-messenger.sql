@@ -5,6 +5,8 @@
 -- transport, which no worker reads. An idle worker waits up to a minute for a notification, and only
 -- some releases have a trigger that sends one. The body is PHP's serialization with doubled backslashes,
 -- unless Symfony's serializer has put the class into the headers.
+-- A dead worker's lock lasts for 300 s by default, so a message waits that long. Releases up to 6.2 write
+-- local times, for which "least" and "greatest" keep the wait within the default redeliver_timeout.
 --
 -- Releases: Symfony Messenger 5.4 and later
 -- Schema: public
@@ -12,7 +14,9 @@
 -- Columns: messenger_messages id:integer body headers queue_name created_at available_at delivered_at
 -- Queue: queue_name
 -- Running: delivered_at IS NOT NULL
--- Requeue: delivered_at = NULL
+-- Requeue: delivered_at = NULL, available_at = least(delivered_at OPERATOR(pg_catalog.+) interval '1 hour',
+-- Requeue: greatest(delivered_at, pg_catalog.now() AT TIME ZONE 'UTC') OPERATOR(pg_catalog.+) interval '301 s')
+-- Former-requeue: delivered_at = NULL
 -- Then: SELECT pg_catalog.pg_notify('messenger_messages', job.queue_name::text)
 -- Type: pg_catalog.replace(coalesce(substring(headers FROM '"type":"([^"]+)"'),
 -- Type: substring(body FROM 'Envelope.0message.";O:[0-9]+:."([^"]+)."')),
@@ -26,7 +30,8 @@
 -- Use a COMMAND such as: php bin/console messenger:consume async
 -- Timeout: Messenger still restarts a live message after redeliver_timeout (1 hour). Once every
 -- worker has --presume-dead, raise it above your longest message.
--- Locks: a requeued message meets any lock or rate limit that its dead worker left. See
--- "Locks and rate limits" in docs/2-deploy/queues.md.
+-- Locks: a requeued message waits for 5 minutes, the default lifetime of a lock.
+-- For longer ones, see "Locks and rate limits" in docs/2-deploy/queues.md. If you have none, add
+-- --preset symfony-messenger --requeue "delivered_at = NULL, available_at = available_at"
 -- Limitation: a death does not count toward max_retries, and ql3 moves no message to the failure
 -- transport. If that transport's queue_name is not "failed", exclude it with --waiting and --due.
