@@ -35,6 +35,16 @@
 -- --preset laravel --requeue "reserved_at = NULL, available_at = available_at"
 
 -- Section: install
+-- From 12.54, Laravel fails a job if its reservation raises an error. So the fence must let every UPDATE
+-- pass, and rejects only the DELETE of the job that the worker has lost.
+CREATE OR REPLACE FUNCTION ql3_home.takes_job(operation text, old_job anyelement, new_job anyelement, worker text)
+RETURNS boolean LANGUAGE sql STABLE AS $$ SELECT false $$;
+
+CREATE OR REPLACE FUNCTION ql3_home.written_job(operation text, old_job anyelement, new_job anyelement)
+RETURNS text LANGUAGE sql STABLE AS $$
+SELECT CASE WHEN operation <> 'DELETE' THEN '' WHEN NOT old_job IS NULL THEN ql3_home.id_of(old_job)::text END
+$$;
+
 -- Laravel's retry_after (90 s) would take a job during the spread, and its death would not count.
 CREATE OR REPLACE FUNCTION ql3_home.spread_window() RETURNS interval
 LANGUAGE sql IMMUTABLE AS $$ SELECT interval '0' $$;
