@@ -37,7 +37,8 @@ def execute(connection: Any, query: Query, until: float) -> Row:
         # psycopg2 keeps only the text of a notice, so every warning counts.
         problems += [text for text in connection.notices if not text.startswith(("DEBUG", "LOG", "INFO", "NOTICE"))]
     except Exception as error:
-        if connection.closed:
+        # If libpq cannot send, as on a crashed server's Unix socket, the connection still counts as open.
+        if connection.closed or type(error).__name__ == "DatabaseError" and not getattr(error, "pgcode", None):
             raise (Unconfirmed(problems[0]) if problems else Disconnected(str(error))) from error
         raise
     finally:
