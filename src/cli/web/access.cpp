@@ -33,25 +33,31 @@ std::string loopback_name(std::string_view authority) {
 Access::Access()
     : login_token_(random_hex(web_secret_bytes)),
       form_token_(random_hex(web_secret_bytes)),
-      cookie_name_("ql3_" + random_hex(4)),
+      prefix_("/" + random_hex(16)),
       cookie_value_(random_hex(web_secret_bytes)) {}
+
+std::string Access::inner_path(const std::string& path) const {
+  if (!matches_web_secret(path.substr(0, prefix_.size() + 1), prefix_ + "/"))
+    throw HttpError(401, "Open the login link that ql3 web printed when it started.");
+  return path.substr(prefix_.size());
+}
 
 bool Access::has_session(const Request& request) const {
   char value[128] = {};
-  return mg_get_cookie(request.cookies.c_str(), cookie_name_.c_str(), value, sizeof value) > 0 &&
+  return mg_get_cookie(request.cookies.c_str(), "ql3", value, sizeof value) > 0 &&
          matches_web_secret(value, cookie_value_);
 }
 
 Response Access::log_in(const Request& request) {
-  Response response = redirect_to("/");
+  Response response = redirect_to("./");
   if (has_session(request)) return response;
   if (!matches_web_secret(request.fields.find("token").value_or(""), login_token_) ||
       logged_in_.exchange(true)) {
     throw HttpError(401,
                     "This login link is wrong or was used already. Restart ql3 web for a new one.");
   }
-  response.headers += fmt::format("Set-Cookie: {}={}; Path=/; HttpOnly; SameSite=Strict\r\n",
-                                  cookie_name_, cookie_value_);
+  response.headers += fmt::format("Set-Cookie: ql3={}; Path={}/; HttpOnly; SameSite=Strict\r\n",
+                                  cookie_value_, prefix_);
   return response;
 }
 

@@ -14,7 +14,9 @@ class Access {
  public:
   Access();
 
-  std::string login_link() const { return "/login?token=" + login_token_; }
+  std::string login_link() const { return prefix_ + "/login?token=" + login_token_; }
+  // The path without this process's prefix. All links are relative, so no response reveals it.
+  std::string inner_path(const std::string& path) const;
   const std::string& form_token() const { return form_token_; }
 
   // Exchanges the login token for the session cookie, once.
@@ -27,8 +29,8 @@ class Access {
 
   const std::string login_token_;
   const std::string form_token_;
-  // Browsers share cookies between ports, so each process uses another name.
-  const std::string cookie_name_;
+  // Browsers share cookies between ports, so the cookie is valid only below this secret path.
+  const std::string prefix_;
   const std::string cookie_value_;
   std::atomic<bool> logged_in_ = false;
 };

@@ -55,7 +55,7 @@ std::vector<oncall::Job> selected_jobs(const Fields& fields) {
 // The current state of what an action other than on jobs applies to.
 Values action_subject(const Visit& visit, const WebAction& action) {
   if (action.scope != ActionScope::attempt) {
-    return {{"link", "/"},
+    return {{"link", "./"},
             {"name",
              action.scope == ActionScope::kind ? visit.fields.require("kind") : "All dispatches"}};
   }

@@ -53,7 +53,7 @@ std::string link_to(std::string path, const QueryFields& fields) {
   for (const auto& [name, value] : fields) {
     if (!value.empty()) path += std::exchange(separator, '&') + name + "=" + percent_encode(value);
   }
-  return path;
+  return "." + path;
 }
 
 Response redirect_to(const std::string& link) { return {303, {}, "Location: " + link + "\r\n"}; }

@@ -23,7 +23,7 @@ class Site {
   explicit Site(SiteOptions options);
 
   std::string login_link() const { return access_.login_link(); }
-  Response handle(const Request& request);
+  Response handle(Request request);
 
  private:
   Page open_screen(const Request& request);

@@ -16,7 +16,7 @@
 </dl>
 {{#can_act}}{{#undecided}}
 <h2>What does the external system show?</h2>
-<form class="bar" method="post" action="/confirm">
+<form class="bar" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <input type="hidden" name="attempt" value="{{attempt}}">
   <input type="hidden" name="state" value="{{state}}">

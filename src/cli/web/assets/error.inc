@@ -1,5 +1,5 @@
 {"error", R"asset(
 <h1>{{page_title}}</h1>
 <p class="banner" role="alert">{{message}}</p>
-<p><a href="/">Back to the overview</a></p>
+<p><a href="./">Back to the overview</a></p>
 )asset"},

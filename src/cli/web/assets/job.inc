@@ -16,7 +16,7 @@
   {{#advice}}<dt>Note</dt><dd>{{.}}</dd>{{/advice}}
 </dl>
 {{#can_act}}
-<form class="bar actions" method="post" action="/confirm">
+<form class="bar actions" method="post" action="./confirm">
   <input type="hidden" name="job" value="{{selection}}">
   {{>job_buttons}}
 </form>

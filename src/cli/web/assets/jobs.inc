@@ -1,6 +1,6 @@
 {"jobs", R"asset(
 <h1>Jobs</h1>
-<form class="filters" action="/jobs">
+<form class="filters" action="./jobs">
   <label>Kind
     <select name="kind">
       <option value="">all</option>
@@ -20,7 +20,7 @@
 {{#unreadable}}<div class="banner" role="alert"><b>Cannot list the jobs of</b> {{.}}</div>{{/unreadable}}
 {{#sections}}
 <h2>{{kind}}</h2>
-<form method="post" action="/confirm">
+<form method="post" action="./confirm">
   {{#can_act}}
   <div class="bar actions">
     {{>job_buttons}}

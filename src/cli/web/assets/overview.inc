@@ -2,8 +2,8 @@
 <h1 {{#clear}}data-state="alive"{{/clear}}>{{page_title}}</h1>
 <p class="lead">
   {{#session}}Read at {{read_at}} UTC.{{/session}}
-  {{#refresh}}<a href="/?still=1">Stop refreshing</a>{{/refresh}}
-  {{^refresh}}<a href="/">Refresh every 5 s</a>{{/refresh}}
+  {{#refresh}}<a href="./?still=1">Stop refreshing</a>{{/refresh}}
+  {{^refresh}}<a href="./">Refresh every 5 s</a>{{/refresh}}
 </p>
 {{#banners}}
 <div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#fix}}<pre>{{fix}}</pre>{{/fix}}</div>
@@ -25,7 +25,7 @@
   <div class="bar">
     <h3>{{kind}}</h3><small>{{checked}}</small>
     {{#can_act}}
-    <form class="end" method="post" action="/confirm">
+    <form class="end" method="post" action="./confirm">
       <input type="hidden" name="token" value="{{token}}">
       <input type="hidden" name="kind" value="{{kind}}">
       {{#paused}}<button name="action" value="resume">Resume…</button>{{/paused}}
@@ -45,7 +45,7 @@
 {{/kinds}}
 {{#healthy}}
 <section class="card">
-  <div class="bar"><h3>{{healthy}} without a problem</h3><a class="end" href="/?all=1">Show each</a></div>
+  <div class="bar"><h3>{{healthy}} without a problem</h3><a class="end" href="./?all=1">Show each</a></div>
   <div class="counts">
     {{#healthy_counts}}
     {{#link}}<a href="{{link}}" data-state="{{state}}"><b>{{count}}</b> {{state}}</a>{{/link}}
@@ -101,7 +101,7 @@
 </div>
 {{/has_failures}}
 {{#can_act}}{{#sees_dispatches}}
-<form class="bar actions" method="post" action="/confirm">
+<form class="bar actions" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <button name="action" value="halt">Halt dispatch…</button>
 </form>

@@ -1,6 +1,6 @@
 {"results", R"asset(
 <h1>{{page_title}}</h1>
-<p class="lead"><a href="/">Back to the overview</a></p>
+<p class="lead"><a href="./">Back to the overview</a></p>
 {{#items}}
 <div class="card item">
   <a href="{{link}}">{{name}}</a>
