@@ -47,7 +47,7 @@ struct attempt_facts {
   fact judged;
   fact overridden;
   bool released = false;      // not sent, or so an operator asserts: the item is free
-  bool contradicted = false;  // released, yet its token said later that it had called
+  bool contradicted = false;  // said to have had no effect, yet its token reported one later
   bool permitted = false;
   bool own_lineage = true;  // written by the database that answers now
 };
@@ -107,6 +107,18 @@ constexpr bool is_released_by_operator(const attempt_facts& of) noexcept {
   return of.released && reported_no_success(of);
 }
 
+constexpr bool had_no_effect(const fact& value) noexcept {
+  return value == fact(outcome::failed) || value == fact(outcome::not_sent);
+}
+
+// The operator spoke before the caller's success was known. The audit log keeps the override, and
+// the conflict is still reported.
+constexpr void withdraw_refuted_override(attempt_facts& of) noexcept {
+  if (!had_no_effect(of.overridden)) return;
+  of.overridden.reset();
+  of.contradicted = true;
+}
+
 // Only a success refutes the operator's assertion. It replaces even `failed`, because the action
 // may now run twice.
 constexpr settle_answer settle_after_release(attempt_facts& of, outcome value) noexcept {
@@ -117,6 +129,7 @@ constexpr settle_answer settle_after_release(attempt_facts& of, outcome value) n
   of.writer = value;
   of.released = false;
   of.contradicted = true;
+  withdraw_refuted_override(of);
   return is_definite(of.overridden) ? settle_answer::concluded : settle_answer::recorded;
 }
 
@@ -155,7 +168,9 @@ constexpr settle_answer settle_attempt(attempt_facts& of, outcome value,
     (void)put_fact(of.writer, value);
     return nothing_else ? settle_answer::recorded : settle_answer::concluded;
   }
-  if (put_fact(of.writer, value) == stored::refused) return settle_answer::concluded;
+  stored const put = put_fact(of.writer, value);
+  if (put == stored::refused) return settle_answer::concluded;
+  if (put == stored::now && value == outcome::succeeded) withdraw_refuted_override(of);
   return is_definite(of.overridden) ? settle_answer::concluded : settle_answer::recorded;
 }
 
@@ -173,6 +188,8 @@ constexpr bool judge_attempt(attempt_facts& of, outcome value, bool due) noexcep
 // An operator's word. False: stale. It never frees an item.
 constexpr bool override_attempt(attempt_facts& of, outcome value) noexcept {
   if (of.released) return false;
+  // A success found later can only keep the item closed.
+  if (value == outcome::succeeded) of.overridden.reset();
   return put_fact(of.overridden, value) != stored::refused;
 }
 

@@ -34,8 +34,8 @@ BEGIN
   IF mine.released THEN RETURN 'released'; END IF;
   IF oracle.other_identity(it, act, arg) THEN RETURN 'identity_conflict'; END IF;
   IF EXISTS (SELECT FROM oracle.attempt AS a WHERE a.item = it AND NOT a.released AND oracle.state(a) <> 'claimed') THEN
-    RETURN (SELECT CASE oracle.state(a) WHEN 'unknown' THEN 'unknown' ELSE 'concluded' END FROM oracle.attempt AS a
-             WHERE a.item = it AND NOT a.released AND oracle.state(a) <> 'claimed' ORDER BY a.n LIMIT 1);
+    RETURN (SELECT CASE WHEN bool_or(oracle.state(a) = 'succeeded') OR bool_and(oracle.state(a) IN ('failed', 'not_sent'))
+                        THEN 'concluded' ELSE 'unknown' END FROM oracle.attempt AS a WHERE a.item = it AND NOT a.released);
   END IF;
   IF mine.n IS NOT NULL AND mine.writer = wr THEN RETURN 'recorded'; END IF;
   IF mine.n IS NOT NULL THEN other := mine; END IF;
@@ -75,6 +75,10 @@ CREATE FUNCTION oracle.say(mine oracle.attempt, said text, p uuid) RETURNS text 
 DECLARE word text := replace(said, 'interrupted', 'unknown');
   definite boolean := mine.w IS NOT NULL AND mine.w <> 'unknown'; fresh boolean := num_nonnulls(mine.w, mine.j, mine.o) = 0;
 BEGIN
+  -- A new success withdraws an override that denies it.
+  IF word = 'succeeded' AND mine.o IN ('failed', 'not_sent') AND (NOT definite OR mine.released AND mine.w = 'failed') THEN
+    UPDATE oracle.attempt SET o = NULL, contradicted = true WHERE n = mine.n RETURNING * INTO mine;
+  END IF;
   IF mine.released AND mine.w IN ('failed', 'unknown') THEN              -- an operator released it
     IF mine.w = 'failed' AND word IN ('unknown', 'not_sent') THEN RETURN 'concluded'; END IF;
     UPDATE oracle.attempt SET w = word, released = word <> 'succeeded', contradicted = word = 'succeeded' WHERE n = mine.n;
@@ -144,7 +148,7 @@ END $$;
 CREATE FUNCTION oracle.override(it text, t uuid, expected text, word text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE a oracle.attempt := oracle.own(it, t);
 BEGIN
-  IF a.n IS NULL OR oracle.state(a) <> expected OR a.released OR (coalesce(a.o, 'unknown') <> 'unknown' AND a.o <> word) THEN RETURN 'stale'; END IF;
+  IF a.n IS NULL OR oracle.state(a) <> expected OR a.released OR (coalesce(a.o, 'unknown') <> 'unknown' AND word NOT IN (a.o, 'succeeded')) THEN RETURN 'stale'; END IF;
   UPDATE oracle.attempt SET o = word WHERE n = a.n;
   RETURN 'recorded';
 END $$;

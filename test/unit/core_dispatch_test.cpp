@@ -258,7 +258,7 @@ TEST(dispatch, a_released_token_never_comes_back_but_to_say_that_it_called) {
   }
 }
 
-TEST(dispatch, the_first_definite_fact_of_each_author_is_kept_for_ever) {
+TEST(dispatch, a_definite_fact_is_kept_unless_a_success_refutes_an_override) {
   for (const attempt_facts& from : reachable())
     for (const message& sent : every_message()) {
       attempt_facts to = from;
@@ -269,7 +269,8 @@ TEST(dispatch, the_first_definite_fact_of_each_author_is_kept_for_ever) {
       if (is_definite(from.judged)) {
         EXPECT_EQ(to.judged, from.judged) << name_of(from);
       }
-      if (is_definite(from.overridden)) {
+      bool const is_refuted = had_no_effect(from.overridden) && sent.value == outcome::succeeded;
+      if (is_definite(from.overridden) && !is_refuted) {
         EXPECT_EQ(to.overridden, from.overridden) << name_of(from);
       }
       // Not even to nothing: unknown gives its place to a definite fact of its author only.
@@ -279,7 +280,7 @@ TEST(dispatch, the_first_definite_fact_of_each_author_is_kept_for_ever) {
       if (from.judged) {
         EXPECT_TRUE(to.judged) << name_of(from);
       }
-      if (from.overridden) {
+      if (from.overridden && !is_refuted) {
         EXPECT_TRUE(to.overridden) << name_of(from);
       }
     }
@@ -297,11 +298,40 @@ TEST(dispatch, the_writers_first_definite_result_is_stored_however_late) {
         continue;
       }
       EXPECT_EQ(to.writer, fact(value)) << name_of(from);
-      EXPECT_EQ(answer == settle_answer::concluded, is_definite(from.overridden)) << name_of(from);
-      if (!is_definite(from.overridden)) {
+      EXPECT_EQ(answer == settle_answer::concluded, is_definite(to.overridden)) << name_of(from);
+      if (!is_definite(to.overridden)) {
         EXPECT_EQ(to_text(state_of(to)), to_text(value)) << name_of(from);
       }
     }
+}
+
+TEST(dispatch, a_late_success_is_the_state_and_a_conflict_with_an_earlier_denial) {
+  for (const attempt_facts& reached : reachable())
+    for (bool is_released : {false, true}) {
+      attempt_facts from = reached;
+      if (is_released) (void)release_attempt(from, false);
+      if (is_definite(from.writer) && !is_released_by_operator(from)) continue;
+      attempt_facts to = from;
+      (void)settle_attempt(to, outcome::succeeded, false);
+      EXPECT_EQ(state_of(to), dispatch_state::succeeded) << name_of(from);
+      EXPECT_TRUE(!had_no_effect(from.overridden) || facts_disagree(to)) << name_of(from);
+      EXPECT_EQ(release_attempt(to, false), release_answer::succeeded) << name_of(from);
+    }
+}
+
+TEST(dispatch, an_operator_can_always_record_a_success) {
+  for (attempt_facts of : reachable()) {
+    EXPECT_EQ(override_attempt(of, outcome::succeeded), !of.released) << name_of(of);
+    EXPECT_TRUE(of.released || state_of(of) == dispatch_state::succeeded) << name_of(of);
+  }
+}
+
+// As when a client has stored an error response as a success.
+TEST(dispatch, an_override_of_a_stored_success_outlasts_a_repeated_settle) {
+  attempt_facts of{.writer = outcome::succeeded, .judged = {}, .overridden = {}, .permitted = true};
+  EXPECT_TRUE(override_attempt(of, outcome::failed));
+  EXPECT_EQ(settle_attempt(of, outcome::succeeded, true), settle_answer::concluded);
+  EXPECT_EQ(state_of(of), dispatch_state::failed);
 }
 
 TEST(dispatch, a_repeat_changes_nothing_and_gives_the_same_answer) {

@@ -93,9 +93,8 @@ std::vector<Suggestion> suggestions_for(const Attempt& attempt) {
                       {"--state", attempt.standing, "--reason", "checked the external system"}};
   };
   std::vector<Suggestion> all;
-  if (attempt.is_undecided()) all.push_back(record("succeeded", "succeeded"));
-  // A failure invites a new request, which would repeat the action of a slow caller.
-  if (attempt.is_undecided() && attempt.awaited_check.empty() && attempt.standing != "in flight") {
+  if (attempt.may_record_success()) all.push_back(record("succeeded", "succeeded"));
+  if (attempt.may_record_failure()) {
     all.push_back(record("failed", "failed"));
     all.push_back(record("was never sent", "not_sent"));
   }

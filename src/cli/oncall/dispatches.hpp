@@ -25,6 +25,13 @@ struct Attempt {
   bool is_undecided() const {
     return state == "claimed" || state == "unknown" || standing == "conflict";
   }
+  // A failure invites a new request, which would repeat the action of a slow caller.
+  bool may_record_failure() const {
+    return is_undecided() && awaited_check.empty() && standing != "in flight";
+  }
+  bool may_record_success() const {
+    return is_undecided() || (state == operator_outcome && state != "succeeded");
+  }
 };
 
 // `search` is an attempt's UUID or a request uid.

@@ -69,7 +69,7 @@ void refuse_unseen(const item_name& name, const unsigned char* token_digest,
                    std::optional<std::int32_t> attempt_no = std::nullopt);
 // The attempt that counts for the item: not released, the first of several.
 std::optional<attempt_row> unreleased_attempt(const item_name& name);
-// One that is concluded, where several count.
+// If any attempt is concluded, the one that answers for the item: a success, else an undecided one, else the first.
 std::optional<attempt_row> concluded_attempt(const item_name& name);
 // The one that is claimed and has no permit: never a tombstone.
 std::optional<attempt_row> unpermitted_attempt(const item_name& name);

@@ -96,7 +96,9 @@ std::string_view settle_own(const item_name& name, attempt_row& own, const settl
   bool const permit_matches = how.permit && same_digest(own.permit_digest, how.permit->digest);
   fact const before = own.facts.writer;
   bool const was_interrupted = is_interrupted(own);
+  bool const was_overridden = own.facts.overridden.has_value();
   settle_answer const answer = settle_attempt(own.facts, how.value, permit_matches);
+  if (was_overridden && !own.facts.overridden) own.detail.reset();  // a reason is not a result
   if (own.facts.writer != before) warn_if_unpermitted(own.facts);
   else if (is_released_by_operator(own.facts)) return word_of(answer);
   if (how.detail && answer == settle_answer::recorded) own.detail = how.detail;

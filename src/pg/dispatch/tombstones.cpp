@@ -81,6 +81,9 @@ params key_of(const item_name& name) {
 bool is_unreleased(TupleTableSlot* row) {
   return slot_columns<tombstone_layout>(row).text(tombstone_state) != to_text(dispatch_state::released);
 }
+bool is_success(TupleTableSlot* row) {
+  return slot_columns<tombstone_layout>(row).text(tombstone_state) == to_text(dispatch_state::succeeded);
+}
 bool has_identity(TupleTableSlot* row) { return !slot_attisnull(row, tombstone_identity_digest); }
 
 HeapTuple find(const index_keys& key, row_test wanted = nullptr, pick which = pick::first) {
@@ -144,6 +147,9 @@ std::optional<attempt_row> unreleased_tombstone(const item_name& name) {
 }
 std::optional<attempt_row> latest_tombstone(const item_name& name) {
   return read(find(of_item(name), nullptr, pick::most));
+}
+std::optional<attempt_row> succeeded_tombstone(const item_name& name) {
+  return read(find(of_item(name), is_success, pick::least));
 }
 
 std::optional<item_name> item_of_conflicting_tombstone(const uuid_value& attempt) {

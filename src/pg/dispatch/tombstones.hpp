@@ -34,6 +34,7 @@ std::optional<attempt_row> tombstone_of_token(const item_name& name, const unsig
 // The first that is not released, and the latest of all.
 std::optional<attempt_row> unreleased_tombstone(const item_name& name);
 std::optional<attempt_row> latest_tombstone(const item_name& name);
+std::optional<attempt_row> succeeded_tombstone(const item_name& name);
 // One whose facts came to disagree after it was pruned: only these keep the name of their item.
 std::optional<item_name> item_of_conflicting_tombstone(const uuid_value& attempt);
 std::optional<attempt_row> conflicting_tombstone(const uuid_value& attempt);

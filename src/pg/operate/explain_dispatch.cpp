@@ -120,7 +120,7 @@ void say_conflict(explanation& to, const attempt& of) {
   if (facts_disagree(of.row.facts)) {
     bool const late = of.row.facts.contradicted;
     to.say("conflict",
-           long_text() << (late ? "it was released as not sent, and the caller later reported making the call"
+           long_text() << (late ? "it was recorded as having no effect, and the caller later reported making the call"
                                 : "the recorded outcomes conflict; the override takes precedence, then the "
                                   "caller's outcome, then the probe's"));
   }

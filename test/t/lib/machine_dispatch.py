@@ -71,9 +71,12 @@ class Dispatch:
         if new["writer_outcome"] != old["writer_outcome"]:
             self.steps["outcome"] += 1
             self.said(item, "writer", old["writer_outcome"], new["writer_outcome"])
-        if new["override_outcome"] != old["override_outcome"]:
+        denied = old["override_outcome"] in ("failed", "not_sent")
+        is_withdrawn = denied and old["writer_outcome"] != new["writer_outcome"] == "succeeded" and new["contradicted"] == "true"
+        if new["override_outcome"] != old["override_outcome"] and not is_withdrawn:
             self.steps["override"] += 1
-            self.said(item, "override", old["override_outcome"], new["override_outcome"])
+            if not (denied and new["override_outcome"] == "succeeded"):
+                self.said(item, "override", old["override_outcome"], new["override_outcome"])
             if not tx.of("audit_events", "INSERT"):
                 self.blame("fenced_judgement", f"{item}: overridden, and nobody says by whom")
         if new["judged_outcome"] != old["judged_outcome"]:

@@ -14,18 +14,20 @@
   <dt>Operator</dt><dd>{{operator_outcome}}</dd>
   <dt>Detail</dt><dd>{{detail}}</dd>
 </dl>
-{{#can_act}}{{#undecided}}
+{{#can_act}}{{#may_record_success}}
 <h2>What does the external system show?</h2>
 <form class="bar" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <input type="hidden" name="attempt" value="{{attempt}}">
   <input type="hidden" name="state" value="{{state}}">
   <button name="action" value="succeeded">Succeeded…</button>
+  {{#may_record_failure}}
   <button name="action" value="failed">Failed…</button>
   <button name="action" value="not_sent">Not sent…</button>
-  <button name="action" value="unknown">Cannot tell…</button>
+  {{/may_record_failure}}
+  {{#undecided}}<button name="action" value="unknown">Cannot tell…</button>{{/undecided}}
 </form>
-{{/undecided}}{{/can_act}}
+{{/may_record_success}}{{/can_act}}
 {{>timeline}}
 {{>commands}}
 )asset"},
