@@ -14,6 +14,7 @@ void add_release_facts(Connection& connection, std::vector<Attempt>& attempts) {
   for (Attempt& attempt : attempts) {
     if (attempt.state == "released" || attempt.state == "succeeded") continue;
     attempt.is_releasable = attempt.caller_outcome == "failed" && attempt.standing != "conflict";
+    attempt.lacks_check_time = attempt.caller_outcome == "unknown";
     if (!has_times) continue;
     const std::string statement = fmt::format(
         "SELECT obstacle IS NULL, {} FROM ql3.dispatch_attempts WHERE attempt = $1::uuid",
@@ -21,6 +22,7 @@ void add_release_facts(Connection& connection, std::vector<Attempt>& attempts) {
     for (const Row& row : fetch(connection, statement, {attempt.uuid})) {
       attempt.is_releasable = row.flag(0) && !row.has(1) && !was_left_running(attempt.detail);
       attempt.awaited_check = row[1];
+      attempt.lacks_check_time = false;
     }
   }
 }
@@ -79,6 +81,8 @@ std::string summary_of(const Attempt& attempt) {
   } else if (!attempt.awaited_check.empty()) {
     summary += fmt::format(" The external system may still act, so check it after {}.",
                            attempt.awaited_check);
+  } else if (attempt.is_undecided() && attempt.lacks_check_time) {
+    summary += " The external system may still act. An operator's login shows when to check it.";
   } else if (attempt.standing == "in flight") {
     summary += " It may still act, so record no failure until the attempt is overdue.";
   }

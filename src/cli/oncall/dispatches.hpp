@@ -21,13 +21,14 @@ struct Attempt {
   Seconds age;
   bool is_releasable = false;
   std::string awaited_check = {};  // a time until which the external system may still act
+  bool lacks_check_time = false;   // This role cannot read that time.
 
   bool is_undecided() const {
     return state == "claimed" || state == "unknown" || standing == "conflict";
   }
   // A failure invites a new request, which would repeat the action of a slow caller.
   bool may_record_failure() const {
-    return is_undecided() && awaited_check.empty() && standing != "in flight";
+    return is_undecided() && awaited_check.empty() && !lacks_check_time && standing != "in flight";
   }
   bool may_record_success() const {
     return is_undecided() || (state == operator_outcome && state != "succeeded");

@@ -114,7 +114,7 @@ struct new_attempt {
   attempt_facts facts;
   std::optional<std::string_view> detail;
 };
-void insert_attempt(const new_attempt& what);
+void insert_attempt(const new_attempt& what, const granted_kinds& writer = granted_kinds(runtime));
 
 // Writes facts, state, permit and times of a row (of a tombstone: facts and state) changed under the item's lock.
 void update_attempt(const item_name& name, const attempt_row& row);

@@ -91,12 +91,17 @@ std::optional<attempt_row> released_if_abandoned(const item_name& name, attempt_
 
 // The verdicts in the documented order; the first that holds is the answer. REQUIRES: the
 // item's lock.
-claim_verdict claim_item(const dispatch_request& request) {
+claim_verdict claim_item(const dispatch_request& request, const granted_kinds& mine) {
   std::optional<attempt_row> const own = attempt_of_token(request.name, request.with.digest);
   if (own && own->facts.released) return {"released", own, "the token was released: generate a new one"};
   std::optional<attempt_row> const done = concluded_attempt(request.name);
   if (std::optional<std::string_view> const key = difference_from_known(request.name, request.what)) {
     std::optional<attempt_row> const stored = done ? done : unreleased_attempt(request.name);
+    if (stored && !visible_attempts().has(stored->attempt))
+      return {"identity_conflict",
+              {},
+              "another role has recorded the item with another action or other arguments; "
+              "nothing was run now"};
     message_text<512> detail;
     detail << "the item is recorded with another " << quoted{*key} << " (stored outcome: " << stored_outcome(stored)
            << "); nothing was run now";
@@ -130,7 +135,7 @@ claim_verdict claim_item(const dispatch_request& request) {
   fresh.lineage = ensure_lineage_row(live);
   fresh.claimed_at = clock_now();
   fresh.observe_after = request.observe_after;
-  insert_attempt(fresh);
+  insert_attempt(fresh, mine);
   guard_against_drop();
   return {"recorded", attempt_of_token(request.name, request.with.digest), {}};
 }
@@ -146,9 +151,10 @@ Datum dispatch_claim(FunctionCallInfo fcinfo) {
   result_set result(fcinfo);
   in_session(
       [&] {
-        require_kind(runtime, dispatch_kind);
+        granted_kinds const mine(runtime);
+        mine.require(dispatch_kind);
         claim_verdict const verdict =
-            step_of_item("ql3_dispatch_claim", request.name, [&] { return claim_item(request); });
+            step_of_item("ql3_dispatch_claim", request.name, [&] { return claim_item(request, mine); });
         result_row row;
         row.text(verdict.word);
         if (verdict.present) row.text(to_text(state_of(verdict.present->facts))).time(verdict.present->claimed_at);

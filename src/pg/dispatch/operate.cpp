@@ -47,6 +47,8 @@ Datum dispatch_observe(FunctionCallInfo fcinfo) {
     } else {
       row = unreleased_attempt(name);
       if (!row) row = latest_attempt(name);
+      // An empty result would say that the action never ran.
+      if (visible_attempts const mine; row && !mine.has(row->attempt)) mine.require_every();
     }
     if (row) add_attempt(result, name, *row, with);
   });

@@ -34,7 +34,15 @@ Datum sql_find_dispatches(FunctionCallInfo fcinfo) {
     require_kind(any_profile, dispatch_kind);
     bool const with_arguments = granted_kinds(runtime | observer).has(dispatch_kind);
     rows const found = select_found_dispatches.run(params().text(search).boolean(with_arguments));
+    visible_attempts const mine;
+    bool is_all_hidden = !found.empty();
     for (int at = 0; at < found.size(); ++at) {
+      if (!mine.has(found.uuid(at, 1))) continue;
+      is_all_hidden = false;
+      // A part of an item's attempts could say that it had no effect, although another has succeeded.
+      for (int other = 0; !mine.every() && other < found.size(); ++other)
+        if (found.maybe_text(other, 3) == found.maybe_text(at, 3) && !mine.has(found.uuid(other, 1)))
+          mine.require_every();
       result_row row;
       for (int column = 1; column <= found.descriptor()->natts; ++column) {
         if (found.is_null(at, column)) row.null();
@@ -42,6 +50,8 @@ Datum sql_find_dispatches(FunctionCallInfo fcinfo) {
       }
       row.into(result);
     }
+    // An empty result would say that the action never ran.
+    if (is_all_hidden) mine.require_every();
   });
   return Datum(0);
 }

@@ -39,6 +39,7 @@ Datum sql_recovery_times(FunctionCallInfo fcinfo) {
   result_set result(fcinfo);
   in_reading_session([&] {
     require_kind(any_profile, kind);
+    if (!sees_whole(kind)) return;
     rows const found = select_recovery_times.run(params().text(kind));
     if (!found.empty())
       result_row()

@@ -13,6 +13,7 @@ Datum verify(FunctionCallInfo fcinfo) {
   in_reading_session([&](session& opened) {
     granted_kinds const mine(any_profile);
     mine.require_some();
+    visible_attempts const attempts;
     opened.unpin();
     {
       rows const found = broken_promises.run(params());
@@ -20,6 +21,7 @@ Datum verify(FunctionCallInfo fcinfo) {
         std::optional<std::string_view> const kind = found.maybe_text(at, 2);
         // A finding without a kind is shown to those who may see every kind.
         if (kind ? !mine.has(*kind) : !mine.every()) continue;
+        if (kind == dispatch_kind && !attempts.has(found.maybe_text(at, 3).value_or(""))) continue;
         result_row()
             .text(found.text(at, 1))
             .text(kind)

@@ -109,16 +109,17 @@ bool is_head_reserved(std::span<const due_line> lines, std::string_view claimer,
 }
 
 void merge_lines(own_table& table, std::span<due_line> lines, std::string_view claimer, instant clock, int limit,
-                 found_rows& found) {
+                 const visible_attempts* only, found_rows& found) {
   auto const is_earlier = [](const due_line& a, const due_line& b) { return a.head < b.head; };
   for (int left = 0; found.count < limit && left < left_rows_max;) {
     due_line& next = *std::min_element(lines.begin(), lines.end(), is_earlier);
     if (next.head == instant_max) return;
     next.passed_time = next.head;
     next.passed_row = next.slot->tts_tid;
+    bool const is_own = only == nullptr || only->has(slot_columns<control_layout>(next.slot).text(control_id));
     if (!next.named && is_head_reserved(lines, claimer, clock)) {
       ++left;
-    } else if (!is_head_busy(next, clock)) {
+    } else if (is_own && !is_head_busy(next, clock)) {
       HeapTuple const row = table.lock_in_leaf(&next.slot->tts_tid, &next.dirty);
       if (row != nullptr) found.rows[found.count++] = row;
     }
@@ -130,10 +131,12 @@ void merge_lines(own_table& table, std::span<due_line> lines, std::string_view c
 
 // A transaction does not see what it has itself replaced, but a rollback brings that back: only one that has replaced
 // nothing yet, before this call and in it, can tell what is gone for good.
-due_scan::due_scan(std::string_view kind, std::int64_t generation, std::string_view claimer)
+due_scan::due_scan(std::string_view kind, std::int64_t generation, std::string_view claimer,
+                   const visible_attempts* only)
     : kind_(kind),
       generation_(generation),
       claimer_(claimer),
+      only_(only),
       may_move_marks_(!TransactionIdIsValid(GetTopTransactionIdIfAny())) {
   auto const count = static_cast<std::size_t>(std::count(claimer.begin(), claimer.end(), ':')) + 2;
   auto* next = call([&] { return static_cast<due_line*>(palloc(count * sizeof(due_line))); });
@@ -155,7 +158,7 @@ bounded<locked_control> due_scan::lock_next(instant clock, int limit) {
   call([&] {
     CommandCounterIncrement();
     for (due_line& each : lines_) open_line(each, table.relation(), kind_, clock);
-    merge_lines(table, lines_, claimer_, clock, limit, found);
+    merge_lines(table, lines_, claimer_, clock, limit, only_, found);
     for (due_line& each : lines_) close_line(each);
   });
   if (may_move) {

@@ -12,7 +12,7 @@ Datum list_claimers(FunctionCallInfo fcinfo) {
   std::string_view const kind = given.kind(0);
   std::int64_t const generation = given.number(1, "generation");
   result_set result(fcinfo);
-  if (!granted_kinds(any_profile).has(kind)) return Datum(0);
+  if (!granted_kinds(any_profile).has(kind) || !sees_whole(kind)) return Datum(0);
   recent_claimers const recent = read_claimers(kind, generation);
   for (const claimer& each : recent.entries)
     if (each.owner[0] != '\0')

@@ -4,6 +4,7 @@
 
 #include "pg/recovery/controls.hpp"
 #include "pg/recovery/invalid_rows.hpp"
+#include "pg/recovery/overdue_attempts.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/installation.hpp"
 #include "pg/session/session.hpp"
@@ -33,7 +34,10 @@ oldest_targets list_oldest(per_source<source_reader>& readers, int page_size) {
   boost::container::static_vector<listed_target, 2 * page_size_max + 2> merged;
   auto const wanted = static_cast<std::size_t>(page_size) + 1;  // one more tells whether there is more
   for (int at = 0; at < static_cast<int>(readers.size()); ++at) {
-    for (const facts& row : readers[at].page(place{}, page_size + 1, true)) merged.push_back({at, row});
+    listed_rows const listed = sees_whole(readers[at].from().kind)
+                                   ? readers[at].page(place{}, page_size + 1, true)
+                                   : own_overdue_attempts(readers[at], visible_attempts(), place{}, page_size + 1);
+    for (const facts& row : listed) merged.push_back({at, row});
     std::sort(merged.begin(), merged.end(),
               [&](const listed_target& a, const listed_target& b) { return older(readers, a, b); });
     if (merged.size() > wanted) merged.resize(wanted);
@@ -146,6 +150,7 @@ Datum observe_one(FunctionCallInfo fcinfo) {
   result_set result(fcinfo);
   in_reading_session([&] {
     require_kind(runtime | observer, kind);
+    if (kind == dispatch_kind && !visible_attempts().has(id)) return;
     std::optional<locked_control> const known = read_control(kind, id);
     if (!known) require_known_kind(kind);
     std::optional<source> const from = source_of(kind);

@@ -9,6 +9,18 @@ namespace ql3::pg {
 
 namespace {
 
+// The last condition is visible_attempts::has.
+constinit statement own_overdue{
+    "SELECT d.attempt::text FROM ql3.dispatches AS d"
+    " WHERE state = 'claimed' AND observe_at <= $1 AND (observe_at, attempt) > ($2, $3::uuid)"
+    "   AND (substr(attempt::text, 15, 1) <> '8' OR right(attempt::text, 12) = ANY ($4))"
+    " ORDER BY d.observe_at, d.attempt LIMIT $5",
+    TIMESTAMPTZOID,
+    TIMESTAMPTZOID,
+    TEXTOID,
+    TEXTARRAYOID,
+    INT8OID};
+
 // REQUIRES: inside a leaf.
 bool may_have_entry_until(Relation table, Relation index, instant time) {
   if (!index->rd_index->indisvalid || index->rd_opcintype[0] != TIMESTAMPTZOID) return true;
@@ -22,6 +34,23 @@ bool may_have_entry_until(Relation table, Relation index, instant time) {
 }
 
 }  // namespace
+
+listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit) {
+  params to = params().time(statement_time());
+  if (after.at_start()) to.time(instant_min).text(uuid_text({}));
+  else to.time(after.lost_at).text(after.id_text());
+  rows const found = own_overdue.run(to.add(mine.marks()).number(limit));
+  listed_rows listed;
+  for (int at = 0; at < found.size();) {
+    bounded<wanted_row> wanted;
+    while (at < found.size() && wanted.size() < wanted.capacity())
+      wanted.push_back({keep_text(found.text(at++, 1)), {}, false, {}});
+    from.look_up(wanted.data(), static_cast<int>(wanted.size()));
+    for (const wanted_row& each : wanted)
+      if (each.listed) listed.push_back(each.now);
+  }
+  return listed;
+}
 
 bool may_have_overdue_attempts() {
   return call([] {

@@ -1,9 +1,14 @@
 // A cheap test for whether a claim must read the source of the built-in kind dispatch.
 #pragma once
 
+#include "pg/source/reader.hpp"
+
 namespace ql3::pg {
 
 // False only if that source certainly lists nothing. It reads one index entry, and waits for no lock.
 bool may_have_overdue_attempts();
+
+// As source_reader::page of the kind dispatch, without the attempts of other roles.
+listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit);
 
 }  // namespace ql3::pg

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pg/server/compat.hpp"
+#include "pg/server/digest.hpp"
 #include "pg/server/extension.hpp"
 #include "pg/server/memory.hpp"
 #include "pg/server/statement.hpp"
@@ -14,7 +15,7 @@ namespace ql3::pg {
 
 namespace {
 
-enum grant_column : int { grant_profile = 2, grant_kinds = 3, grant_role = 5 };
+enum grant_column : int { grant_role_name = 1, grant_profile = 2, grant_kinds = 3, grant_role = 5 };
 constexpr column_type grant_layout[] = {{"role_name", TEXTOID},
                                         {"profile", TEXTOID},
                                         {"kinds", TEXTARRAYOID},
@@ -54,6 +55,60 @@ refused who_lacks(unsigned profiles) {
   });
 }
 
+struct held_grant {
+  Datum role_name;
+  unsigned profile;
+  Datum* kinds;  // nullptr: every kind
+  int count;
+
+  bool covers(std::string_view kind) const {
+    return kinds == nullptr || std::any_of(kinds, kinds + count, [&](Datum each) { return text_of(each) == kind; });
+  }
+};
+
+// Hands the present user's grants to `each` until it says no. REQUIRES: inside a leaf.
+template <class Each>
+void each_grant(unsigned profiles, Each each) {
+  Relation const table = table_open(member_of_ours(grants.name), AccessShareLock);
+  require_columns(table, grants);
+  // A few rows, read like a catalog: without a plan, and as committed now.
+  SysScanDesc const scan = systable_beginscan(table, InvalidOid, false, nullptr, 0, nullptr);
+  while (HeapTuple const row = systable_getnext(scan)) {
+    bool null = false;
+    Datum const profile = checked_column(row, table->rd_att, grant_profile, TEXTOID, &null);
+    held_grant held{.role_name = 0, .profile = null ? 0 : bit_of(text_of(profile)), .kinds = nullptr, .count = 0};
+    if ((held.profile & profiles) == 0) continue;
+    Datum const role = checked_column(row, table->rd_att, grant_role, OIDOID, &null);
+    if (null || !has_privs_of_role(GetUserId(), DatumGetObjectId(role))) continue;
+    held.role_name = checked_column(row, table->rd_att, grant_role_name, TEXTOID, &null);
+    if (null) continue;
+    Datum const kinds = checked_column(row, table->rd_att, grant_kinds, TEXTARRAYOID, &null);
+    if (!null)
+      deconstruct_array(DatumGetArrayTypeP(kinds), TEXTOID, -1, false, TYPALIGN_INT, &held.kinds, nullptr, &held.count);
+    if (!each(held)) break;
+  }
+  systable_endscan(scan);
+  table_close(table, AccessShareLock);
+}
+
+bool is_trusted() {
+  Oid const owner = extension_owner();
+  return call([&] { return has_privs_of_role(GetUserId(), owner); });
+}
+
+constexpr std::size_t mark_size = 6;
+constexpr std::size_t version_digit = 14;
+constexpr std::size_t first_mark_digit = 24;
+
+// A name survives a dump, which an OID does not.
+uuid_value with_role_mark(uuid_value id, const char* role) {
+  unsigned char digest[digest_size];
+  digest_of(role, strlen(role), digest);
+  std::memcpy(id.bytes + sizeof id.bytes - mark_size, digest, mark_size);
+  id.bytes[6] = static_cast<unsigned char>(0x80 | (id.bytes[6] & 0x0f));
+  return id;
+}
+
 }  // namespace
 
 unsigned profile_of(std::string_view word) {
@@ -62,33 +117,18 @@ unsigned profile_of(std::string_view word) {
               "The profiles are runtime, observer, operator and backup.");
 }
 
-granted_kinds::granted_kinds(unsigned profiles) : profiles_(profiles) {
-  Oid const me = GetUserId();
-  Oid const owner = extension_owner();
+granted_kinds::granted_kinds(unsigned profiles) : profiles_(profiles), every_(is_trusted()) {
+  if (every_) return;
   call([&] {
-    every_ = has_privs_of_role(me, owner);
-    if (every_) return;
-    Relation const table = table_open(member_of_ours(grants.name), AccessShareLock);
-    require_columns(table, grants);
     ArrayBuildState* found = nullptr;
-    // A few rows, read like a catalog: without a plan, and as committed now.
-    SysScanDesc const scan = systable_beginscan(table, InvalidOid, false, nullptr, 0, nullptr);
-    while (HeapTuple const row = systable_getnext(scan)) {
-      bool null = false;
-      Datum const profile = checked_column(row, table->rd_att, grant_profile, TEXTOID, &null);
-      if (null || (bit_of(text_of(profile)) & profiles) == 0) continue;
-      Datum const role = checked_column(row, table->rd_att, grant_role, OIDOID, &null);
-      if (null || !has_privs_of_role(me, DatumGetObjectId(role))) continue;
-      Datum const kinds = checked_column(row, table->rd_att, grant_kinds, TEXTARRAYOID, &every_);
-      if (every_) break;
-      Datum* names;
-      int count;
-      deconstruct_array(DatumGetArrayTypeP(kinds), TEXTOID, -1, false, TYPALIGN_INT, &names, nullptr, &count);
-      for (int at = 0; at < count; ++at)
-        found = accumArrayResult(found, names[at], false, TEXTOID, CurrentMemoryContext);
-    }
-    systable_endscan(scan);
-    table_close(table, AccessShareLock);
+    each_grant(profiles, [&](const held_grant& held) {
+      every_ = every_ || held.kinds == nullptr;
+      if (held.covers(dispatch_kind))
+        dispatch_roles_ = lappend(dispatch_roles_, TextDatumGetCString(held.role_name));
+      for (int at = 0; at < held.count; ++at)
+        found = accumArrayResult(found, held.kinds[at], false, TEXTOID, CurrentMemoryContext);
+      return true;
+    });
     if (found == nullptr) return;
     kinds_ = found->dvalues;
     count_ = found->nelems;
@@ -139,7 +179,58 @@ void granted_kinds::require_every() const {
                   .view());
 }
 
+uuid_value granted_kinds::new_attempt_id() const {
+  const char* const role = list_length(dispatch_roles_) == 1
+                               ? static_cast<const char*>(linitial(dispatch_roles_))
+                               : call([] { return GetUserNameFromId(GetUserId(), false); });
+  return with_role_mark(random_uuid(), role);
+}
+
+visible_attempts::visible_attempts() : every_(is_trusted()) {
+  if (every_) return;
+  List* const roles = call([&] {
+    List* found = lappend(NIL, GetUserNameFromId(GetUserId(), false));
+    each_grant(any_profile, [&](const held_grant& held) {
+      if (!held.covers(dispatch_kind)) return true;
+      every_ = held.kinds == nullptr || held.profile != runtime;
+      found = lappend(found, TextDatumGetCString(held.role_name));
+      return !every_;
+    });
+    return found;
+  });
+  if (every_) return;
+  auto const count = static_cast<std::size_t>(list_length(roles));
+  marks_ = call([&] { return static_cast<std::string_view*>(palloc(count * sizeof(std::string_view))); });
+  for (; count_ < count; ++count_) {
+    const auto* const role = static_cast<const char*>(list_nth(roles, static_cast<int>(count_)));
+    marks_[count_] = uuid_text(with_role_mark({}, role)).substr(first_mark_digit);
+  }
+}
+
+bool visible_attempts::has(std::string_view id) const noexcept {
+  if (every_ || id.size() != first_mark_digit + 2 * mark_size || id[version_digit] != '8') return true;
+  return std::any_of(marks_, marks_ + count_, [&](std::string_view each) {
+    return pg_strncasecmp(each.data(), id.data() + first_mark_digit, each.size()) == 0;
+  });
+}
+
+void visible_attempts::require_every() const {
+  if (every_) return;
+  refused const who = who_lacks(observer);
+  throw error(
+      sqlstate::insufficient_privilege,
+      (message_text<384>() << "role " << quoted{who.role} << " may not see the dispatches of other roles").view(),
+      "If the roles belong to one application, make them members of one role, and give only that role the "
+      "runtime profile. The observer profile shows the dispatches of every application.");
+}
+
 namespace {
+
+struct view_access {
+  granted_kinds kinds{any_profile};
+  // The views cannot tell one role's attempts from another's.
+  bool has_dispatch = kinds.every() || (kinds.has(dispatch_kind) && visible_attempts().every());
+};
 
 // A view asks it of each of its rows: the grants are read once for the query.
 Datum may_see(FunctionCallInfo fcinfo) {
@@ -148,12 +239,14 @@ Datum may_see(FunctionCallInfo fcinfo) {
     require_same_version();
     arguments(fcinfo).require(0, TEXTOID);
     query.fn_extra = in_memory(query.fn_mcxt, [&] {
-      void* const place = call([] { return palloc(sizeof(granted_kinds)); });
-      return new (place) granted_kinds(any_profile);
+      void* const place = call([] { return palloc(sizeof(view_access)); });
+      return new (place) view_access();
     });
   }
-  auto const& mine = *static_cast<const granted_kinds*>(query.fn_extra);
-  return BoolGetDatum(fcinfo->args[0].isnull ? mine.every() : mine.has(text_of(fcinfo->args[0].value)));
+  auto const& mine = *static_cast<const view_access*>(query.fn_extra);
+  if (fcinfo->args[0].isnull) return BoolGetDatum(mine.kinds.every());
+  std::string_view const kind = text_of(fcinfo->args[0].value);
+  return BoolGetDatum(kind == dispatch_kind ? mine.has_dispatch : mine.kinds.has(kind));
 }
 
 }  // namespace

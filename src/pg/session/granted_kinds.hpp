@@ -2,7 +2,7 @@
 // is refused before anything is locked or read, so "not there" and "not yours" are one answer.
 #pragma once
 
-#include "pg/server/boundary.hpp"
+#include "pg/server/values.hpp"
 
 namespace ql3::pg {
 
@@ -32,12 +32,16 @@ class granted_kinds {
   void require_some() const;
   // 42501 if the grant is limited to some kinds, or missing.
   void require_every() const;
+  // It has the mark of the role through whose grant the user dispatches (see visible_attempts), so that the
+  // logins of one application share their attempts. Without exactly one such role, it has the user's own mark.
+  uuid_value new_attempt_id() const;
 
  private:
   unsigned profiles_;
   bool every_ = false;
   int count_ = 0;
   Datum* kinds_ = nullptr;  // text, in the memory of the call
+  List* dispatch_roles_ = NIL;
 };
 
 inline void require_kind(unsigned profiles, std::string_view kind) { granted_kinds(profiles).require(kind); }
@@ -48,6 +52,33 @@ void require_kinds(unsigned profiles, const Targets& targets) {
   granted_kinds const mine(profiles);
   for (const auto& each : targets) mine.require(each.kind);
 }
+
+// The dispatch attempts that the present user may read and claim. A runtime profile that is limited to some kinds
+// covers only those of its own role, and of the roles whose privileges it has. Any other profile for dispatch covers
+// all.
+//
+// An attempt's UUID has version 8, and its last 12 digits are the mark of its role: a digest of the role's name. So
+// its control row, history and tombstone have the mark too. Earlier releases wrote version 4, which everyone may see.
+// Keys do not depend on the role, so no grant can make an action run again.
+class visible_attempts {
+ public:
+  visible_attempts();
+
+  bool every() const noexcept { return every_; }
+  bool has(std::string_view id) const noexcept;
+  bool has(const uuid_value& attempt) const { return every_ || has(uuid_text(attempt)); }
+  Datum marks() const { return text_array(marks_, count_); }
+  // 42501 unless every().
+  void require_every() const;
+
+ private:
+  bool every_ = false;
+  std::size_t count_ = 0;
+  std::string_view* marks_ = nullptr;  // in the memory of the call
+};
+
+// For what describes all jobs of a kind together.
+inline bool sees_whole(std::string_view kind) { return kind != dispatch_kind || visible_attempts().every(); }
 
 // runtime, observer, operator or backup; 22023 for another word.
 unsigned profile_of(std::string_view word);
