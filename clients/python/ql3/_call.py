@@ -21,6 +21,7 @@ from ._result import Result, with_omission
 T = TypeVar("T")
 Errors = tuple[type[Exception], ...]
 _NO_VALUE: Any = object()
+_MAY_MEAN_DONE = (404, 409, 410)  # already deleted, or already created
 
 
 def _error_status(value: object) -> Optional[int]:
@@ -127,9 +128,14 @@ class Call:
             self.error = TypeError(message)
             if inspect.iscoroutine(self.value) and inspect.getcoroutinestate(self.value) == inspect.CORO_CREATED:
                 self.value.close()
+        elif (status := _error_status(self.value)) and status not in _MAY_MEAN_DONE:
+            message = f"the action returned HTTP {status}; raise NotSent or Failed instead"
+            self.outcome = Outcome("unknown", message)
+            self.error = TypeError(message)
+            vars(self.error)["response"] = self.value
         else:
             self.outcome = Outcome("succeeded", encode_result(self.value), self.value)
-            if status := _error_status(self.value):
+            if status:
                 log.warning("%s returned HTTP %d, which is stored as a success; raise NotSent or Failed instead", self.attempt.key, status)
             elif self.value is False:
                 log.warning("%s returned False, which is stored as a success; raise NotSent or Failed instead", self.attempt.key)
