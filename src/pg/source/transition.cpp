@@ -6,6 +6,7 @@
 extern "C" {
 #include "commands/trigger.h"
 #include "parser/parse_func.h"
+#include "utils/fmgroids.h"
 }
 
 namespace ql3::pg {
@@ -26,6 +27,15 @@ struct function_facts {
 bool has_reported_outcome(const char* word) {
   const char* const outcome = GetConfigOption("ql3_transition.outcome", true, false);
   return outcome != nullptr && std::strcmp(outcome, word) == 0;
+}
+
+// As ql3_watch_apply does, so that a transition may read ahead for these jobs. That costs more than a few single reads.
+void name_batch(std::span<const judged_incident> incidents) {
+  if (incidents.size() <= 16) return;
+  bounded<std::string_view> ids;
+  for (const judged_incident& about : incidents) ids.push_back(about.id);
+  Datum const array = text_array(ids);
+  call([&] { set_local("ql3_transition.batch", OidOutputFunctionCall(F_ARRAY_OUT, array), GUC_ACTION_LOCAL); });
 }
 
 bool has_argument_types(Form_pg_proc function, const Oid* types, int count) {
@@ -115,6 +125,8 @@ bool transition::call_all(std::span<const judged_incident> incidents, const tran
   });
   for (const judged_incident& about : incidents) {
     if (accepted_ > 0 && clock_now() >= limits.until) break;
+    // Not at once, because the rest of a group runs anew after each job that is declined or fails.
+    if (accepted_ == 8) name_batch(incidents.subspan(accepted_));
     params with;
     with.text(about.id).text(about.run_id).time(about.lost_at).text(about.verdict);
     if (about.evidence) with.add(*about.evidence);
