@@ -14,14 +14,11 @@ BEGIN
 END $$;
 
 -- The incarnations whose end is a shutdown. SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV are crashes
--- whenever they come.
-CREATE OR REPLACE FUNCTION ql3_home.shut_down() RETURNS SETOF text
-LANGUAGE plpgsql STABLE ROWS 10 SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  RETURN QUERY SELECT id FROM ql3_home.incarnations
-                WHERE renewed_at <= shutdown_until
-                  AND (wait_status & 127 IN (4, 6, 7, 8, 11)) IS NOT TRUE;
-END $$;
+-- whenever they come. The planner inlines this in the source, so that a read of one job looks up one worker.
+CREATE OR REPLACE FUNCTION ql3_home.shut_down() RETURNS SETOF text LANGUAGE sql STABLE ROWS 10 AS $$
+SELECT id FROM ql3_home.incarnations
+ WHERE renewed_at <= shutdown_until AND (wait_status & 127 IN (4, 6, 7, 8, 11)) IS NOT TRUE
+$$;
 
 -- With --worker, a launcher or an API server writes the row, and records a job's result some time after
 -- its process has ended. Returns whether that may still happen for this worker. It never does after a crash.

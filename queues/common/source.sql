@@ -23,7 +23,10 @@ SELECT job.* FROM (SELECT NULL::text AS ql3_advice) AS none, LATERAL (
                         WHEN NOT ql3_home.lost_candidate(incarnation, started_at, started_at)
                         THEN '{"lost_candidate": true}'
                         ELSE '{}' END
-                   || CASE WHEN incarnation IN (SELECT ql3_home.shut_down())
+                   -- Live jobs are read all at once, and dead ones also singly, for which a list is too costly.
+                   || CASE WHEN CASE WHEN incarnation_state = 'running' THEN incarnation IN (SELECT ql3_home.shut_down())
+                                     ELSE EXISTS (SELECT FROM ql3_home.shut_down() AS ended
+                                                   WHERE ended = incarnation COLLATE "C") END
                            THEN '{"shutdown": true}'::jsonb ELSE '{}' END, '{}')
             END AS incarnation_silence
     FROM ql3_home.running_jobs(ql3_home.intact_when_planned())) AS job
