@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
+	"os/user"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,7 +23,7 @@ func Open(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ql3: the connection string is not valid: %w", err)
 	}
-	config, err := pgxpool.ParseConfig(translated)
+	config, err := pgxpool.ParseConfig(withAccountsRoot(translated))
 	if err != nil { // pgx quotes the input, and hides passwords only on a best-effort basis
 		return nil, errors.New("ql3: the connection string is not valid: check the port, parameter values and certificate files; " +
 			"special characters need percent-encoding")
@@ -34,6 +37,27 @@ func Open(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(ctx, config)
 }
 
+// withAccountsRoot names the root certificate that libpq finds without HOME. pgx would miss it, and then accept any server.
+// The setting comes first, because a later one overrides it.
+func withAccountsRoot(settings string) string {
+	if os.Getenv("HOME") != "" || os.Getenv("PGSSLROOTCERT") != "" {
+		return settings
+	}
+	account, err := user.Current()
+	if err != nil {
+		return settings
+	}
+	file := filepath.Join(account.HomeDir, ".postgresql", "root.crt")
+	if _, err := os.Stat(file); err != nil {
+		return settings
+	}
+	if !strings.HasPrefix(settings, "postgresql://") {
+		return "sslrootcert='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(file) + "' " + settings
+	}
+	location, query, _ := strings.Cut(settings, "?")
+	return location + "?sslrootcert=" + strings.ReplaceAll(url.QueryEscape(file), "+", "%20") + "&" + query
+}
+
 var (
 	urlParts  = regexp.MustCompile(`(?s)^([\w+:.-]+)://([^?]*)\??(.*)$`)
 	urlScheme = regexp.MustCompile(`(?i)^(jdbc:)?(postgres|postgresql|postgis|pgsql|psql|pg|ecto)(\+\w+)?$`)
@@ -41,6 +65,9 @@ var (
 
 	// pgx knows these only in some versions.
 	securityParameters = []string{"requiressl", "requireauth", "channelbinding"}
+
+	// Other drivers accept these in a value, and pgx, like libpq, does not.
+	valueEscaper = strings.NewReplacer("=", "%3D", " ", "%20", "@", "%40")
 
 	renamedParameters = map[string]string{"applicationname": "application_name", "connecttimeout": "connect_timeout"}
 
@@ -73,11 +100,13 @@ func translateURL(text string) (string, error) {
 	if !urlScheme.MatchString(scheme) {
 		return "", errors.New("its scheme does not name PostgreSQL")
 	}
-	_, path, _ := strings.Cut(location, "/")
+	authority, path, _ := strings.Cut(location, "/")
 	// pgx silently drops a pair that does not parse, and everything after #. That could be sslmode.
 	if _, err := url.ParseQuery(query); err != nil || strings.Contains(path, "@") || strings.Contains(text, "#") {
 		return "", errors.New("special characters in a name or password need percent-encoding")
 	}
+	// pgx ends the password at the first @, and would look up the rest of it as a host.
+	location = strings.Replace(location, "@", "%40", max(0, strings.Count(authority, "@")-1))
 	query, err := translateQuery(query, scheme == "postgres" || scheme == "postgresql")
 	return strings.TrimSuffix("postgresql://"+location+"?"+query, "?"), err
 }
@@ -94,7 +123,11 @@ func translateQuery(query string, isLibpq bool) (string, error) {
 				return "", err
 			}
 		case !slices.Contains(ignoredParameters, key):
-			kept = append(kept, cmp.Or(renamedParameters[key], name)+"="+value)
+			// libpq keeps a +, but no setting's name begins with one.
+			if !isLibpq || key == "options" && strings.HasPrefix(value, "-c+") {
+				value = strings.ReplaceAll(value, "+", "%20")
+			}
+			kept = append(kept, cmp.Or(renamedParameters[key], name)+"="+valueEscaper.Replace(value))
 		case strings.ContainsAny(value, "?= "): // Dropping "schema=public?sslmode=require" would drop TLS.
 			return "", fmt.Errorf("the value of %s seems to contain another parameter; separate parameters with &", name)
 		}

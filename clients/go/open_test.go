@@ -28,6 +28,26 @@ func TestApplicationURLs(t *testing.T) {
 	}
 }
 
+// pgx has read URLs as libpq does since 5.11. These check what it finally uses.
+func TestUnescapedCharacters(t *testing.T) {
+	for text, wanted := range map[string][3]string{
+		"postgres://app:x@secret@127.0.0.1/app":                         {"app", "x@secret", ""},
+		"postgres://app@shop:secret@127.0.0.1/app":                      {"app@shop", "secret", ""},
+		"postgres://127.0.0.1?user=app@shop&password=a+secret==":        {"app@shop", "a+secret==", ""},
+		"postgres://app:secret@127.0.0.1/app?options=-c+jit%3Doff":      {"app", "secret", "-c jit=off"},
+		"postgres://app:secret@127.0.0.1/app?options=-c TimeZone=UTC+3": {"app", "secret", "-c TimeZone=UTC+3"},
+	} {
+		pool, err := Open(t.Context(), text)
+		if err != nil {
+			t.Fatal(text, err)
+		}
+		config := pool.Config().ConnConfig
+		pool.Close()
+		expect(t, config.Host, "127.0.0.1")
+		expect(t, [3]string{config.User, config.Password, config.RuntimeParams["options"]}, wanted)
+	}
+}
+
 // Without a root certificate, verify-ca must not accept every certificate that a public authority has issued.
 func TestVerifyCAWithoutRootChecksTheHost(t *testing.T) {
 	other := httptest.NewTLSServer(nil) // Its certificate is for example.com.

@@ -1,7 +1,7 @@
 // Opens connections as libpq does: node-postgres has neither lists of hosts nor sslmode=prefer.
 import { existsSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
-import { userInfo } from "node:os";
+import { homedir, userInfo } from "node:os";
 import type { ConnectionOptions } from "node:tls";
 import { Client, type ClientConfig, DatabaseError } from "pg";
 import { invalid, type Settings } from "./url";
@@ -55,8 +55,17 @@ export class Connection {
   }
 }
 
+/** Without HOME, libpq uses the account's folder. A container's user may have no account. */
+function home(): string {
+  try {
+    return homedir();
+  } catch {
+    return "";
+  }
+}
+
 function readTlsFile(given: string | undefined, defaultName: string): Buffer | undefined {
-  const path = given ?? `${process.env.HOME ?? ""}/.postgresql/${defaultName}`;
+  const path = given ?? `${home()}/.postgresql/${defaultName}`;
   return given || existsSync(path) ? readFileSync(path) : undefined;
 }
 
