@@ -3,13 +3,13 @@ package ql3
 import (
 	"bytes"
 	"encoding/json"
+	"strconv"
 	"strings"
 )
 
-// number is a JSON number without its spelling, so that 1.50 equals 15e-1. A number and its rounded form have the same
-// coarse value, and different digits.
+// number is a JSON number without its spelling, so that 1.50 equals 15e-1.
 type number struct {
-	coarse float32
+	value  float64
 	digits string
 }
 
@@ -17,7 +17,7 @@ type number struct {
 const floatDigits = 17
 
 // hasRounded compares a stored document with the encoding of the value that was decoded from it. A number was rounded if it
-// has been replaced by a close one. One that is merely missing belongs to a field that the type does not have.
+// has been replaced by its nearest float. One that is merely missing belongs to a field that the type does not have.
 func hasRounded(stored, decoded []byte) bool {
 	surplus, exact := map[number]int{}, map[number]bool{}
 	for _, text := range numbersIn(stored) {
@@ -29,14 +29,15 @@ func hasRounded(stored, decoded []byte) bool {
 	for _, text := range numbersIn(decoded) {
 		surplus[numberOf(text)]++
 	}
-	missing := map[float32]bool{}
+	missing := map[float64]bool{}
 	for n, count := range surplus {
 		if count < 0 && exact[n] {
-			missing[n.coarse] = true
+			single, _ := strconv.ParseFloat(strconv.FormatFloat(n.value, 'g', -1, 32), 64)
+			missing[n.value], missing[single] = true, true
 		}
 	}
 	for n, count := range surplus {
-		if count > 0 && missing[n.coarse] {
+		if count > 0 && missing[n.value] {
 			return true
 		}
 	}
@@ -54,7 +55,7 @@ func encodeAgain(value any) (document []byte) {
 func numberOf(text json.Number) number {
 	value, _ := text.Float64() // infinite if it is out of range
 	mantissa, _, _ := strings.Cut(strings.ToLower(text.String()), "e")
-	return number{float32(value), strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")}
+	return number{value, strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")}
 }
 
 func numbersIn(document []byte) (found []json.Number) {

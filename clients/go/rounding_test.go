@@ -41,6 +41,18 @@ func TestRepeatKeepsWholeNumbers(t *testing.T) {
 	expect(t, repeatAs[struct{ Cents, Added int }](t, `{"cents": 1200, "dropped": 1326871429185310721}`), "")
 }
 
+// renewed stands for a time that UnmarshalJSON computes anew.
+type renewed int64
+
+func (r *renewed) UnmarshalJSON([]byte) error {
+	*r = 1799136001
+	return nil
+}
+
+func TestRepeatKeepsAComputedNumber(t *testing.T) {
+	expect(t, repeatAs[renewed](t, `1799136000`), "")
+}
+
 type linkedReceipt struct {
 	ID   string
 	link *string
