@@ -49,12 +49,13 @@ SELECT id::text FROM ql3_queue.jobs
 
 -- The library unlocks a job without an error, and moves its run_at to that moment. Every other way
 -- to a second attempt leaves an error. But remove_job(), and a new job with the same key, use up the attempts
--- of a running job. Unlike a timeout, they set updated_at.
+-- of a running job. Unlike a timeout, they clear its key and set updated_at.
 CREATE VIEW ql3_inline.timeouts AS
-SELECT job.* FROM (SELECT NULL::timestamptz AS created_at, NULL::timestamptz AS updated_at) AS in_other_releases,
+SELECT job.* FROM (SELECT NULL::text AS key, NULL::timestamptz AS created_at, NULL::timestamptz AS updated_at) AS in_other_releases,
 LATERAL (
   SELECT id::text, locked_at, interval '4 hours',
-         CASE WHEN attempts > 1 AND last_error IS NULL AND (attempts < max_attempts OR updated_at = created_at) THEN run_at END
+         CASE WHEN attempts > 1 AND last_error IS NULL
+               AND (attempts < max_attempts OR key IS NOT NULL OR updated_at = created_at) THEN run_at END
     FROM ql3_queue.jobs WHERE locked_at IS NOT NULL) AS job;
 
 -- A new job with the same key takes the key from a failed one, and so replaces it, unless that is a batch.
