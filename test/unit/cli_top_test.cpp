@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/top/model.hpp"
-#include "cli/top/text_columns.hpp"
+#include "cli/screens/top/model.hpp"
+#include "cli/screens/top/text_columns.hpp"
 
 namespace ql3::cli {
 namespace {

@@ -8,14 +8,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/queue_db/other_tools.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/postponed.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/findings/statements.hpp"
-#include "cli/options/choice.hpp"
+#include "cli/base/choice.hpp"
 #include "cli/presets/attach_options.hpp"
 #include "cli/presets/commands.hpp"
 #include "client/database/values.hpp"

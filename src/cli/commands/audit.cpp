@@ -4,16 +4,16 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/queue_db/registration.hpp"
 #include "cli/routing/routing.hpp"
 #include "cli/queue_db/script.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/registration.hpp"
 #include "client/store_error.hpp"
-#include "cli/output.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli {
 

@@ -10,9 +10,9 @@
 
 #include <unistd.h>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 
 namespace ql3::cli {
 

@@ -7,13 +7,13 @@
 
 #include <fmt/format.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/oncall/dispatches.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/options/choice.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/choice.hpp"
 #include "client/dispatch.hpp"
 #include "client/input/typed_text.hpp"
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 
 namespace ql3::cli {
 

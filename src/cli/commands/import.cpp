@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/commands/import_file.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/output.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
 #include "client/base/text.hpp"
 #include "client/store_error.hpp"
 #include "core/limits.hpp"

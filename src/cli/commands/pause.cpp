@@ -5,12 +5,12 @@
 
 #include <fmt/format.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/routing/routing.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
-#include "cli/options/detach_consent.hpp"
+#include "cli/base/detach_consent.hpp"
 
 namespace ql3::cli {
 

@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/output.hpp"
-#include "cli/options/retention.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/retention.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli {

@@ -10,13 +10,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
-#include "cli/options/choice.hpp"
-#include "cli/log.hpp"
-#include "cli/output.hpp"
+#include "cli/base/choice.hpp"
+#include "cli/base/log.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 #include "core/limits.hpp"
 

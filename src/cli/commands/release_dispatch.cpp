@@ -7,13 +7,13 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/dispatches.hpp"
-#include "cli/options/choice.hpp"
-#include "cli/output.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/choice.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/readiness.hpp"
 #include "client/store_error.hpp"
 #include "core/utf8.hpp"
 

@@ -5,11 +5,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/postponed.hpp"
-#include "cli/options/database.hpp"
-#include "cli/output.hpp"
+#include "cli/base/database.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 #include "core/limits.hpp"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 
 namespace ql3::cli {
 

@@ -6,11 +6,11 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 #include "client/clock.hpp"
 #include "client/store_error.hpp"

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/oncall/stop.hpp"
 
 namespace ql3::cli {

@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/command.hpp"
-#include "cli/log.hpp"
-#include "cli/options/database.hpp"
-#include "cli/options/program_words.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/log.hpp"
+#include "cli/base/database.hpp"
+#include "cli/base/program_words.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/outer.hpp"
 #include "cli/run/tag_url.hpp"

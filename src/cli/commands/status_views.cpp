@@ -10,7 +10,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/unmirrored.hpp"
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "cli/presets/template.hpp"
 #include "client/store_error.hpp"
 #include "core/parking.hpp"

@@ -12,13 +12,13 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/options/choice.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/choice.hpp"
 #include "cli/findings/output.hpp"
-#include "cli/output.hpp"
-#include "cli/top/feed.hpp"
-#include "cli/top/terminal.hpp"
+#include "cli/base/output.hpp"
+#include "cli/screens/top/feed.hpp"
+#include "cli/screens/top/terminal.hpp"
 
 namespace ql3::cli {
 

@@ -4,10 +4,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/routing/routing.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/output.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/output.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli {

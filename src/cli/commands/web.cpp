@@ -3,13 +3,13 @@
 #include <cstdio>
 #include <memory>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
-#include "cli/options/database.hpp"
-#include "cli/signals.hpp"
-#include "cli/web/server.hpp"
-#include "cli/web/site.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
+#include "cli/base/database.hpp"
+#include "cli/base/signals.hpp"
+#include "cli/screens/web/server.hpp"
+#include "cli/screens/web/site.hpp"
 
 namespace ql3::cli {
 

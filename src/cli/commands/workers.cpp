@@ -4,13 +4,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/command.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/findings/output.hpp"
 #include "cli/oncall/workers.hpp"
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 
 namespace ql3::cli {

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/query.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/base/caches.hpp"
 #include "client/store_error.hpp"
 

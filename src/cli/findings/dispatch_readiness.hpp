@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cli/findings/finding.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/readiness.hpp"
 #include "client/clock.hpp"
 
 namespace ql3::cli::findings {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/query.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/readiness.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {

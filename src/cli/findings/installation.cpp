@@ -16,7 +16,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/statements.hpp"
 #include "cli/presets/table/sql_text.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

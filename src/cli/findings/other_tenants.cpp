@@ -10,7 +10,7 @@
 #include "cli/presets/table/condition.hpp"
 #include "cli/presets/table/same_options.hpp"
 #include "cli/presets/table/sql_text.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {

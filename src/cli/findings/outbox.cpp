@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/query.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

@@ -8,7 +8,7 @@
 #include "cli/findings/fates.hpp"
 #include "cli/findings/waiting.hpp"
 #include "cli/oncall/job_details.hpp"
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 
 namespace ql3::cli::findings {
 

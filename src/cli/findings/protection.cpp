@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/findings/workers.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

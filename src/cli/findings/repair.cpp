@@ -13,7 +13,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/sql_text.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {

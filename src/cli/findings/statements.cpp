@@ -8,9 +8,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/findings/table_options.hpp"
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/statements.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {

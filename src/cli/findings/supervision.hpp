@@ -8,7 +8,7 @@
 
 #include "cli/queue_db/registration.hpp"
 #include "cli/oncall/jobs.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

@@ -11,7 +11,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/option_trials.hpp"
 #include "cli/presets/table/sql_text.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

@@ -1,7 +1,7 @@
 #include "cli/findings/test_server.hpp"
 
 #include "cli/oncall/query.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/readiness.hpp"
 
 namespace ql3::cli::findings {
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {

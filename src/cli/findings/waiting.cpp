@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/queue_facts.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::findings {
 

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/inspect/reader.hpp"
-#include "cli/job_type.hpp"
+#include "cli/base/job_type.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
 #include "core/job_columns.hpp"

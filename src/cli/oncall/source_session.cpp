@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/queue_db/privileges.hpp"
 #include "cli/queue_db/script.hpp"
 #include "cli/oncall/queue_facts.hpp"

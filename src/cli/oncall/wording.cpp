@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/database_in_use.hpp"
-#include "cli/output.hpp"
+#include "cli/base/database_in_use.hpp"
+#include "cli/base/output.hpp"
 #include "cli/routing/routing.hpp"
 #include "core/elapsed.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/death_policy.hpp"
 #include "cli/presets/table/trial.hpp"
 #include "client/store_error.hpp"

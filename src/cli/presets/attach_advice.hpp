@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/presets/known_queues.hpp"
 #include "cli/presets/script.hpp"
 

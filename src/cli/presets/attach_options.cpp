@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "cli/options/choice.hpp"
+#include "cli/base/choice.hpp"
 
 namespace ql3::cli::presets {
 

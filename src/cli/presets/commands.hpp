@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/presets/install.hpp"
 #include "cli/presets/install_summary.hpp"
 #include "cli/presets/known_queues.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/readiness.hpp"
 
 namespace ql3::cli::presets {
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/script.hpp"
 #include "client/store_error.hpp"

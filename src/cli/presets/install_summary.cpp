@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/database_name.hpp"
-#include "cli/output.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/database_name.hpp"
+#include "cli/base/output.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::presets {
 

@@ -5,7 +5,7 @@
 
 #include "cli/presets/commands.hpp"
 #include "cli/presets/damage.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::presets {

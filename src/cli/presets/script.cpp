@@ -14,7 +14,7 @@
 #include "cli/presets/statements.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/template.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::presets {
 

@@ -6,7 +6,7 @@
 
 #include "cli/queue_db/script.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::watch {
 

@@ -7,7 +7,7 @@
 
 #include "cli/queue_db/schema_tools.hpp"
 #include "cli/queue_db/script.hpp"
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::watch {

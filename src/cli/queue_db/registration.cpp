@@ -7,7 +7,7 @@
 
 #include <fmt/ranges.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/queue_db/privileges.hpp"
 #include "cli/queue_db/script.hpp"
 #include "cli/queue_db/wrappers.hpp"

@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/queue_db/script.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::watch {
 

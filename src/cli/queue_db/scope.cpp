@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/queue_db/script.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "cli/queue_db/remote.hpp"
 
 namespace ql3::cli::watch {

@@ -5,7 +5,7 @@
 
 #include <fmt/ranges.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::watch {

@@ -3,8 +3,8 @@
 #include <thread>
 #include <utility>
 
-#include "cli/command.hpp"
-#include "cli/log.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/log.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {

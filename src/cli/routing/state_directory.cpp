@@ -11,7 +11,7 @@
 #include <libpq-fe.h>
 #include <unistd.h>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/queue_db/script.hpp"
 #include "cli/presets/quoting.hpp"
 #include "client/input/connection_string.hpp"

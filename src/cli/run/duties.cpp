@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/exit_record.hpp"
 #include "cli/run/server_response.hpp"
 #include "cli/run/system.hpp"

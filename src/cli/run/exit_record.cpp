@@ -11,7 +11,7 @@
 
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/last_duties.hpp"
 #include "cli/run/processes.hpp"
 #include "cli/run/server_response.hpp"

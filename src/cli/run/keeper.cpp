@@ -19,7 +19,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/exit_record.hpp"
 #include "cli/run/gradual_resume.hpp"
 #include "cli/run/group_sentinel.hpp"

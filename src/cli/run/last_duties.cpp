@@ -15,7 +15,7 @@
 
 #include <sys/wait.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/lease.hpp"
 #include "cli/run/recovery.hpp"
 #include "cli/run/renewer.hpp"

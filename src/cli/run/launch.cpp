@@ -5,7 +5,7 @@
 
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "client/input/files.hpp"
 
 namespace ql3::cli::wrapper {

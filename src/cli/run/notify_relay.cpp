@@ -18,7 +18,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/processes.hpp"
 #include "cli/run/system.hpp"
 #include "client/claim_token.hpp"

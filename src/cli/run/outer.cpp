@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/death_proof.hpp"
 #include "cli/run/descendants.hpp"
 #include "cli/run/exit_record.hpp"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::wrapper {

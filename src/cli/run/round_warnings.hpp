@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 
 namespace ql3::cli::wrapper {
 

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <optional>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/processes.hpp"
 
 namespace ql3::cli::wrapper {

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/run/death_proof.hpp"
 #include "cli/run/server_response.hpp"
 #include "cli/run/system.hpp"

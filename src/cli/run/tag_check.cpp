@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "cli/log.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/log.hpp"
+#include "cli/base/remedy.hpp"
 #include "cli/run/tag_url.hpp"
 
 namespace ql3::cli::wrapper {

@@ -4,12 +4,12 @@
 
 #include <fmt/ranges.h>
 
-#include "cli/database_name.hpp"
-#include "cli/log.hpp"
+#include "cli/base/database_name.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::watch {

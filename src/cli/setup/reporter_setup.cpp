@@ -7,7 +7,7 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/queue_db/remote.hpp"
 #include "cli/setup/known_sources.hpp"
 #include "cli/setup/upgrade.hpp"

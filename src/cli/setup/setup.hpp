@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 #include "cli/presets/commands.hpp"
 #include "cli/queue_db/source.hpp"
 

@@ -5,10 +5,10 @@
 #include <set>
 #include <sstream>
 
-#include "cli/log.hpp"
-#include "cli/options/database.hpp"
+#include "cli/base/log.hpp"
+#include "cli/base/database.hpp"
 #include "cli/presets/attach_options.hpp"
-#include "cli/signals.hpp"
+#include "cli/base/signals.hpp"
 #include "client/base/retry.hpp"
 #include "client/database/login_observer.hpp"
 

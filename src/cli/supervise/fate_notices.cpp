@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/fate_notice.hpp"
+#include "cli/base/fate_notice.hpp"
 
 namespace ql3::cli {
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/job_type.hpp"
+#include "cli/base/job_type.hpp"
 #include "client/worker/worker.hpp"
 #include "core/names.hpp"
 

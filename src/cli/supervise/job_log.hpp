@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "cli/delivery.hpp"
+#include "cli/base/delivery.hpp"
 #include "cli/supervise/fate_notices.hpp"
 #include "cli/supervise/job_events.hpp"
 #include "client/pass/job_observer.hpp"

@@ -11,7 +11,7 @@
 #include <prometheus/gauge.h>
 #include <prometheus/registry.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/supervise/job_metrics.hpp"
 
 namespace ql3::cli {

@@ -1,8 +1,8 @@
 // What a supervisor or a reporting watcher tells others: --metrics, --notify and --on-recovery.
 #pragma once
 
-#include "cli/notify/deliverer.hpp"
-#include "cli/notify/notifier.hpp"
+#include "cli/supervise/notify/deliverer.hpp"
+#include "cli/supervise/notify/notifier.hpp"
 #include "cli/supervise/metrics.hpp"
 #include "cli/supervise/options.hpp"
 

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/command.hpp"
-#include "cli/log.hpp"
+#include "cli/base/command.hpp"
+#include "cli/base/log.hpp"
 #include "client/exec_probe.hpp"
 #include "client/http_probe.hpp"
 #include "client/input/typed_text.hpp"

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 
 namespace ql3::cli {
 

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/watch/bridge/sharing.hpp"
 #include "cli/watch/server/private_server.hpp"
 #include "client/database/error_observer.hpp"

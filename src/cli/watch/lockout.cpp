@@ -7,8 +7,8 @@
 
 #include <unistd.h>
 
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "client/clock.hpp"
 #include "client/database/login_observer.hpp"
 

@@ -1,7 +1,7 @@
 // Lets the other commands take the URL that "ql3 watch" was given.
 #pragma once
 
-#include "cli/command.hpp"
+#include "cli/base/command.hpp"
 
 namespace ql3::cli::watch {
 

@@ -7,9 +7,9 @@
 
 #include "cli/routing/routing.hpp"
 #include "cli/queue_db/wrappers.hpp"
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/registration.hpp"
-#include "cli/readiness.hpp"
+#include "cli/base/readiness.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::stores {

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/oncall/stores/shared_store.hpp"
 #include "core/names.hpp"

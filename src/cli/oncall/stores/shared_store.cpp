@@ -7,7 +7,7 @@
 #include "cli/oncall/crash_loops.hpp"
 #include "cli/oncall/table_jobs.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 
 namespace ql3::cli::stores {
 

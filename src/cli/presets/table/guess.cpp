@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/database_in_use.hpp"
+#include "cli/base/database_in_use.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/waiting_rows.hpp"

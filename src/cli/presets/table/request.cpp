@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/template.hpp"
 #include "cli/presets/table/catalog.hpp"

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/sql_text.hpp"
 

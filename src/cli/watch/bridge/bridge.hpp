@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "cli/queue_db/stop_script.hpp"
-#include "cli/delivery.hpp"
+#include "cli/base/delivery.hpp"
 #include "cli/watch/bridge/exits.hpp"
 #include "cli/watch/bridge/findings.hpp"
 #include "cli/watch/bridge/outbox.hpp"

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/watch/bridge/bridge.hpp"
 #include "client/store_error.hpp"
 #include "core/limits.hpp"

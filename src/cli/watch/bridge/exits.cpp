@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "client/survey/kind_survey.hpp"
 
 namespace ql3::cli::watch {

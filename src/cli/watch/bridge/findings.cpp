@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "client/survey/pg_store.hpp"
 
 namespace ql3::cli::watch {

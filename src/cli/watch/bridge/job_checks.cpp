@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "client/base/text.hpp"
 #include "core/backoff.hpp"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 
 namespace ql3::cli::watch {
 

@@ -9,9 +9,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/queue_db/script.hpp"
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/output.hpp"
+#include "cli/base/output.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 
 namespace ql3::cli::watch {

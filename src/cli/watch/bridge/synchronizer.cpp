@@ -7,8 +7,8 @@
 
 #include <unistd.h>
 
-#include "cli/exit_code.hpp"
-#include "cli/log.hpp"
+#include "cli/base/exit_code.hpp"
+#include "cli/base/log.hpp"
 #include "cli/watch/bridge/outbox.hpp"
 #include "cli/watch/bridge/pull.hpp"
 #include "client/store_error.hpp"

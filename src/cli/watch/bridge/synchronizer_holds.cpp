@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/remedy.hpp"
+#include "cli/base/remedy.hpp"
 #include "cli/watch/bridge/synchronizer.hpp"
 
 namespace ql3::cli::watch {

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/log.hpp"
+#include "cli/base/log.hpp"
 #include "cli/queue_db/remote.hpp"
 #include "cli/watch/server/server_programs.hpp"
 #include "client/claim_token.hpp"

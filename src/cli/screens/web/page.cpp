@@ -1,0 +1,42 @@
+#include "cli/screens/web/page.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+// Each file is one initializer.
+const std::map<std::string, const char*> web_assets = {
+#include "cli/screens/web/assets/commands.inc"
+#include "cli/screens/web/assets/confirm.inc"
+#include "cli/screens/web/assets/dispatch.inc"
+#include "cli/screens/web/assets/error.inc"
+#include "cli/screens/web/assets/job.inc"
+#include "cli/screens/web/assets/job_buttons.inc"
+#include "cli/screens/web/assets/jobs.inc"
+#include "cli/screens/web/assets/layout.inc"
+#include "cli/screens/web/assets/overview.inc"
+#include "cli/screens/web/assets/results.inc"
+#include "cli/screens/web/assets/style.inc"
+#include "cli/screens/web/assets/timeline.inc"
+#include "cli/screens/web/assets/workers.inc"
+};
+
+}  // namespace
+
+Response render(Page page) {
+  using kainjow::mustache::partial;
+  for (const char* const name : {"commands", "job_buttons", "timeline"}) {
+    page.values.emplace(name, partial([name] { return web_assets.at(name); }));
+  }
+  page.values.emplace("content", partial([&] { return web_assets.at(page.name); }));
+  page.values.emplace("page_title", page.title);
+  page.values.emplace("on_" + page.name, true);
+  kainjow::mustache::mustache layout(web_assets.at("layout"));
+  std::string html = layout.render(kainjow::mustache::data(page.values));
+  if (!layout.is_valid()) throw std::logic_error(layout.error_message());
+  return {page.status, std::move(html)};
+}
+
+Response stylesheet() { return {200, web_assets.at("style"), {}, "text/css"}; }
+
+}  // namespace ql3::cli::web

@@ -1,0 +1,169 @@
+#include "cli/screens/web/site.hpp"
+
+#include "cli/routing/routing.hpp"
+#include "cli/base/database_in_use.hpp"
+#include "cli/base/readiness.hpp"
+#include "cli/screens/web/screens.hpp"
+#include "client/base/caches.hpp"
+#include "client/store_error.hpp"
+
+namespace ql3::cli::web {
+
+namespace {
+
+struct WebRoute {
+  const char* method;
+  const char* path;
+  Page (*screen)(const Visit&);
+};
+
+constexpr WebRoute web_routes[] = {
+    {"GET", "/", overview_screen},         {"GET", "/jobs", jobs_screen},
+    {"GET", "/workers", workers_screen},   {"GET", "/job", job_screen},
+    {"GET", "/dispatch", dispatch_screen}, {"GET", "/search", search_screen},
+    {"POST", "/confirm", confirm_action},  {"POST", "/act", perform_action}};
+
+constexpr const char* web_session_statement =
+    "SELECT CURRENT_USER, pg_catalog.current_database(),"
+    " pg_catalog.to_char(pg_catalog.statement_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'),"
+    " pg_catalog.current_setting('transaction_read_only') = 'on',"
+    " SESSION_USER, pg_catalog.pg_is_in_recovery()";
+
+// Only a member of their owner sees the tables ql3_watch_*, and it may also change them.
+bool may_operate(stores::JobStores& stores) {
+  const char* const statement =
+      "SELECT pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', "
+      "'EXECUTE')";
+  return !stores.shared().empty() || oncall::fetch(*stores.control(), statement).at(0).flag(0);
+}
+
+const WebRoute& find_web_route(const Request& request) {
+  for (const WebRoute& route : web_routes) {
+    if (request.path != route.path) continue;
+    if (request.method == route.method) return route;
+    throw HttpError(405, std::string("This address accepts only ") + route.method + ".");
+  }
+  throw HttpError(404, "This page does not exist.");
+}
+
+const char* http_error_title(int status) {
+  if (status == 401) return "Login required";
+  if (status == 404) return "Not found";
+  return status == 504 ? "No response" : "Request rejected";
+}
+
+Page database_error_page(const StoreError& error, const Request& request) {
+  std::string message = error.server().message.empty() ? error.what() : error.server().message;
+  const auto page = [&](int status, const char* title) {
+    return Page{"error", title, {{"message", message}}, status};
+  };
+  switch (error.code()) {
+    case StoreCode::denied: return page(403, "Permission denied");
+    case StoreCode::unknown_kind: return page(404, "Unknown kind");
+    case StoreCode::bad_text:
+    case StoreCode::invalid: return page(400, "Invalid request");
+    case StoreCode::not_possible: return page(409, "Not possible now");
+    default: break;
+  }
+  const bool watcher_stopped = watch::is_routed() && error.code() == StoreCode::unreachable;
+  if (watcher_stopped) message = "Without a watcher, the jobs of dead workers are not requeued";
+  if (request.path == "/act")
+    message += ". The action may have been applied: check before you repeat it.";
+  return page(503, watcher_stopped ? "ql3 watch is not running" : "The database is unavailable");
+}
+
+}  // namespace
+
+Site::Site(SiteOptions options)
+    : options_(std::move(options)),
+      examiner_(*oncall::queue_facts(), {.max_wait = findings::default_max_wait,
+                                         .oldest_jobs = 5,
+                                         .covers_setup = true,
+                                         .lists_shared_queues = true,
+                                         .counts_fates = true}) {
+  try {
+    oncall::queue_facts()->read([this](inspect::QueueReader& reader) {
+      database_ =
+          oncall::fetch(reader.connection(), "SELECT pg_catalog.current_database()").at(0)[0];
+    });
+  } catch (const StoreError&) {
+    // The page must start during an outage, which it then reports.
+  }
+  options_.connection.read_write = false;
+  Connection connection(options_.connection);
+  stores::JobStores stores(connection);
+  stores.kinds();
+  if (stores.control() != nullptr) failed_checks(connection);
+}
+
+// ql3_ready compares the whole catalog, which is too slow for every refresh. Only a success is
+// cached, because a failure may have been repaired.
+std::vector<std::string> Site::failed_checks(Connection& connection) {
+  const std::lock_guard lock(checks_mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  if (now < checks_expire_ && !discards_caches()) return {};
+  std::vector<std::string> failed;
+  for (const ReadyCheck& check : ask_ready(connection)) {
+    if (!check.forbids(watch::is_routed() ? "recovery" : "")) continue;
+    const char* const server = watch::is_routed() ? "private server of ql3 watch: " : "";
+    failed.push_back(check.name + ": " + server + check.detail);
+  }
+  if (failed.empty()) checks_expire_ = now + std::chrono::minutes(1);
+  return failed;
+}
+
+Page Site::open_screen(const Request& request) {
+  access_.require_session(request);
+  const WebRoute& route = find_web_route(request);
+  const bool is_action = request.method == "POST";
+  if (is_action) {
+    access_.require_own_form(request);
+    if (!options_.allow_actions)
+      throw HttpError(403, "This page is read-only. Restart ql3 web with --allow-actions.");
+  }
+  Connection connection(options_.connection);
+  const oncall::Row session = oncall::fetch(connection, web_session_statement).at(0);
+  const bool is_read_only = session.flag(3);
+  oncall::queue_facts()->refresh();
+  stores::JobStores stores(connection);
+  const bool is_operator = may_operate(stores);
+  if (is_action && is_read_only)
+    throw HttpError(409, "This server is a standby or read-only. Connect to the primary.");
+  if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
+
+  Page page = route.screen({connection, stores, request.fields, options_.dsn, examiner_});
+  page.values.emplace("session", Values{{"role", watch::is_routed() ? session[4] : session[0]},
+                                        {"database", watch::is_routed() ? database_ : session[1]},
+                                        {"place", place_in_use()},
+                                        {"read_at", session[2]}});
+  page.values.emplace("standby", session.flag(5));
+  page.values.emplace("can_act", options_.allow_actions && is_operator && !is_read_only);
+  page.values.emplace("token", access_.form_token());
+  if (request.path == "/" && stores.control() != nullptr) {
+    const std::vector<std::string> checks = failed_checks(connection);
+    page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
+  }
+  return page;
+}
+
+Response Site::handle(Request request) {
+  // Another name that resolves to this machine is a DNS rebinding attempt.
+  if (loopback_name(request.host).empty())
+    throw HttpError(403, "The Host header must be localhost, 127.0.0.1 or [::1].");
+  request.path = access_.inner_path(request.path);
+  Page page;
+  try {
+    if (request.method == "GET" && request.path == "/style.css") return stylesheet();
+    if (request.method == "GET" && request.path == "/login") return access_.log_in(request);
+    page = open_screen(request);
+  } catch (const HttpError& error) {
+    return render(
+        {"error", http_error_title(error.status), {{"message", error.what()}}, error.status});
+  } catch (const StoreError& error) {
+    page = database_error_page(error, request);
+  }
+  page.values.emplace("refresh", request.path == "/" && !request.fields.find("still"));
+  return render(std::move(page));
+}
+
+}  // namespace ql3::cli::web
