@@ -28,6 +28,7 @@
 #include "cli/base/help.hpp"
 #include "cli/base/usage_error.hpp"
 #include "cli/base/output.hpp"
+#include "cli/setup/detach.hpp"
 #include "cli/watch/route_command.hpp"
 #include "client/database/abandoned_statement.hpp"
 #include "client/database/session_jit.hpp"
@@ -133,8 +134,9 @@ std::optional<int> read_command_line(CLI::App& program, int argc, char** argv, s
       is_in_group(command, Group::dispatches) ||
       (name == "explain" && command.get_option("KIND")->as<std::string>() == "dispatch");
   set_invocation({name, is_dispatch, database_setting(command, words, database.url)});
-  run = watch::route_command(command, database, run);
-  if (database.under_watch == UnderWatch::unregister) run = ask_before_detach(command, run);
+  run = database.under_watch == UnderWatch::unregister
+            ? ask_before_detach(command, watch::with_unregistration(command, run))
+            : watch::route_command(command, database, run);
   if (!is_dispatch && (name == "status" || name == "explain" || name == "web" || name == "requeue"))
     run = explain_missing_setup(run);
   if (name == "run" || name == "web") log::begin_service();

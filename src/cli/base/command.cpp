@@ -74,6 +74,12 @@ void add_database_options(CLI::App& app, DatabaseOptions& into) {
   app.add_flag("--json", into.json, "print the result as JSON");
 }
 
+Parameter typed_option(const CLI::App& command, const char* name) {
+  const CLI::Option* const option = command.get_option_no_throw(name);
+  if (option == nullptr || option->count() == 0) return std::nullopt;
+  return option->results().back();
+}
+
 ConnectionOptions connection_to(const DatabaseOptions& options, const char* name) {
   ConnectionOptions connection;
   connection.dsn = options.dsn;

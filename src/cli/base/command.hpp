@@ -81,6 +81,9 @@ inline constexpr const char* dsn_help = "database URL or libpq connection string
 
 void add_database_options(CLI::App& app, DatabaseOptions& into);
 
+// The last value that was given for an option, if the command has it.
+Parameter typed_option(const CLI::App& command, const char* name);
+
 inline constexpr const char* operator_name = "ql3 operator";
 
 // `name` is the application_name at the server. Its warnings are logged.
