@@ -5,43 +5,25 @@
 #include <cstdint>
 #include <string_view>
 
+#include <boost/locale/utf.hpp>
+
 namespace ql3 {
 
 // Length in bytes of the well-formed UTF-8 character at `at`, or 0 when there is none (a stray or
 // missing continuation byte, an overlong form, a surrogate, beyond U+10FFFF).
-constexpr std::size_t utf8_character(std::string_view value, std::size_t at) noexcept {
+inline std::size_t utf8_character(std::string_view value, std::size_t at) noexcept {
+  namespace utf = boost::locale::utf;
   if (at >= value.size()) return 0;
-  const auto byte = [&](std::size_t i) -> unsigned {
-    return i < value.size() ? static_cast<unsigned char>(value[i]) : 0U;
-  };
-  const auto follows = [&](std::size_t i) { return (byte(i) & 0xC0U) == 0x80U; };
-  const unsigned first = byte(at);
-  if (first < 0x80U) return 1;
-  if (first >= 0xC2U && first <= 0xDFU) return follows(at + 1) ? 2 : 0;
-  const unsigned second = byte(at + 1);
-  if (first >= 0xE0U && first <= 0xEFU) {
-    if (!follows(at + 1) || !follows(at + 2)) return 0;
-    if (first == 0xE0U && second < 0xA0U) return 0;
-    if (first == 0xEDU && second > 0x9FU) return 0;
-    return 3;
-  }
-  if (first >= 0xF0U && first <= 0xF4U) {
-    if (!follows(at + 1) || !follows(at + 2) || !follows(at + 3)) return 0;
-    if (first == 0xF0U && second < 0x90U) return 0;
-    if (first == 0xF4U && second > 0x8FU) return 0;
-    return 4;
-  }
-  return 0;
+  const char* const first = value.data() + at;
+  const char* next = first;
+  const utf::code_point code = utf::utf_traits<char>::decode(next, value.data() + value.size());
+  return utf::is_valid_codepoint(code) ? static_cast<std::size_t>(next - first) : 0;
 }
 
 // REQUIRES: one well-formed UTF-8 character.
-constexpr std::uint32_t decode_code_point(std::string_view character) noexcept {
-  std::uint32_t value = static_cast<unsigned char>(character.front());
-  if (character.size() > 1) value &= 0x7FU >> character.size();
-  for (const char byte : character.substr(1)) {
-    value = (value << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
-  }
-  return value;
+inline std::uint32_t decode_code_point(std::string_view character) noexcept {
+  const char* next = character.data();
+  return boost::locale::utf::utf_traits<char>::decode_valid(next);
 }
 
 // Of one well-formed character: C0, DEL or C1. They steer terminals, and a line feed begins a line.
@@ -54,8 +36,8 @@ constexpr bool is_control(std::string_view character) noexcept {
 // The longest prefix of `value` of at most `max_bytes` bytes that does not end inside a character.
 // `utf8` = false is for single-byte encodings: the cut is then exactly at `max_bytes`. A cut moves
 // back only when a character really spans it, so text that is no UTF-8 loses nothing more.
-constexpr std::string_view cut_text(std::string_view value, std::size_t max_bytes,
-                                    bool utf8 = true) noexcept {
+inline std::string_view cut_text(std::string_view value, std::size_t max_bytes,
+                                 bool utf8 = true) noexcept {
   if (value.size() <= max_bytes) return value;
   if (utf8) {
     for (std::size_t back = 1; back <= 3 && back <= max_bytes; ++back) {

@@ -28,9 +28,9 @@ TEST(SuggestedCommand, KeepsWhatSelectsOrVerifiesTheServer) {
   for (const auto& [dsn, shown] :
        {std::pair("postgres://app:x@db:6432/app?sslmode=verify-full",
                   "app@db:6432/app?sslmode=verify-full"),
-        std::pair("postgres://app:x@a:1,[::1]:2/app", "app@/app?host=a,%3A%3A1&port=1,2"),
-        std::pair("host=/run/db dbname='my app' password=x", "?dbname=my%20app&host=/run/db"),
-        std::pair("service=staging passfile=/etc/pass", "?passfile=/etc/pass&service=staging"),
+        std::pair("postgres://app:x@a:1,[::1]:2/app", "app@/app?host=a%2C%3A%3A1&port=1%2C2"),
+        std::pair("host=/run/db dbname='my app' password=x", "?dbname=my%20app&host=%2Frun%2Fdb"),
+        std::pair("service=staging passfile=/etc/pass", "?passfile=%2Fetc%2Fpass&service=staging"),
         std::pair("host=db options='endpoint=one -c app.token=x'", "db?options=endpoint%3Done")}) {
     EXPECT_EQ(status_command_for(dsn),
               std::string("ql3 status --dsn 'postgresql://") + shown + "'");

@@ -2,16 +2,15 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <memory>
 #include <string_view>
 
 #include <fmt/format.h>
-#include <libpq-fe.h>
 
 #include "cli/base/database_in_use.hpp"
 #include "cli/base/log.hpp"
 #include "client/database/failure_words.hpp"
 #include "client/input/connection_string.hpp"
+#include "client/input/libpq_settings.hpp"
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
@@ -34,24 +33,19 @@ bool libpq_environment_selects_database() {
 
 // Whether the URL names a server or a database other than that of libpq's variables and defaults.
 bool differs_from_default(const std::string& url) {
-  using Settings = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
   std::string dsn;
   try {
     dsn = input::to_libpq_dsn(url, input::UnknownParameters::ignore);
   } catch (const StoreError&) {
     return false;  // it is no URL of a database
   }
-  const Settings named(PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
-  const Settings defaults(PQconndefaults(), PQconninfoFree);
-  for (std::size_t at = 0; named && defaults && named.get()[at].keyword != nullptr; ++at) {
-    const std::string_view keyword = named.get()[at].keyword;
-    const char* const value = named.get()[at].val;
-    const char* const usual = defaults.get()[at].val;
-    if (value == nullptr || (keyword != "host" && keyword != "port" && keyword != "dbname"))
-      continue;
-    if (usual == nullptr || std::string_view(usual) != value) return true;
-  }
-  return false;
+  const input::LibpqSettings named = input::parse_with_libpq(dsn).value_or(input::LibpqSettings());
+  const input::LibpqSettings usual = input::libpq_defaults();
+  const auto keywords = {"host", "port", "dbname"};
+  return std::any_of(keywords.begin(), keywords.end(), [&](const char* keyword) {
+    return named.contains(keyword) &&
+           (!usual.contains(keyword) || usual.at(keyword) != named.at(keyword));
+  });
 }
 
 // Recovery commands change dispatches when they work on the built-in kind "dispatch".

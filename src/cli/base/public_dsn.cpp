@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -13,7 +11,9 @@
 #include <fmt/ranges.h>
 #include <libpq-fe.h>
 
+#include "client/base/text.hpp"
 #include "client/input/connection_string.hpp"
+#include "client/input/libpq_settings.hpp"
 #include "client/input/secrets.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
@@ -22,7 +22,7 @@ namespace ql3::cli {
 
 namespace {
 
-using DsnSettings = std::map<std::string, std::string>;
+using DsnSettings = input::LibpqSettings;
 
 // Values do not count: a database may be named keycloak.
 bool has_parameter_named_like(std::string_view dsn, std::string_view part) {
@@ -49,15 +49,6 @@ bool dsn_may_hold_secret(const std::string& dsn) {
   return at != std::string::npos && dsn.find(':', dsn.find(':') + 1) < at;
 }
 
-DsnSettings take_libpq_settings(PQconninfoOption* options) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> owner(options, PQconninfoFree);
-  DsnSettings settings;
-  for (; options != nullptr && options->keyword != nullptr; ++options) {
-    if (options->val != nullptr) settings[options->keyword] = options->val;
-  }
-  return settings;
-}
-
 // libpq adds the service file and the environment only for a connection. It rejects this one's
 // sslmode before any lookup or I/O.
 DsnSettings effective_address(const std::string& dsn) {
@@ -65,7 +56,7 @@ DsnSettings effective_address(const std::string& dsn) {
   const std::array<const char*, 4> values = {dsn.c_str(), "none", "none", nullptr};
   const std::unique_ptr<PGconn, decltype(&PQfinish)> rejected(
       PQconnectStartParams(names.data(), values.data(), 1), PQfinish);
-  DsnSettings all = take_libpq_settings(PQconninfo(rejected.get()));
+  DsnSettings all = input::libpq_settings_of(rejected.get());
   DsnSettings address;
   for (const char* const name : {"host", "hostaddr", "port", "user", "dbname"}) {
     if (!all[name].empty()) address[name] = all[name];
@@ -92,7 +83,7 @@ std::string public_options(const std::string& options) {
 // Nothing if a typing mistake may have moved a secret into another value.
 std::optional<DsnSettings> public_settings(const std::string& dsn) {
   DsnSettings kept;
-  for (const auto& [name, value] : take_libpq_settings(PQconninfoParse(dsn.c_str(), nullptr))) {
+  for (const auto& [name, value] : input::parse_with_libpq(dsn).value_or(DsnSettings())) {
     if (name == "options") {
       if (!public_options(value).empty()) kept[name] = public_options(value);
     } else if (name == "passfile" || name == "sslkey" || !has_secret_parameter(name + "=")) {
@@ -116,17 +107,6 @@ std::optional<std::string> translated_dsn(const std::string& typed) {
   }
 }
 
-std::string url_escaped(std::string_view text, std::string_view plain = "-._") {
-  std::string escaped;
-  for (const char each : text) {
-    const auto byte = static_cast<unsigned char>(each);
-    const bool is_plain =
-        (byte < 0x80 && std::isalnum(byte) != 0) || plain.find(each) != std::string_view::npos;
-    escaped += is_plain ? std::string(1, each) : fmt::format("%{:02X}", byte);
-  }
-  return escaped;
-}
-
 // A socket, an IPv6 address and a list of hosts become parameters.
 std::string url_of_settings(DsnSettings settings) {
   std::string url = "postgresql://";
@@ -144,7 +124,7 @@ std::string url_of_settings(DsnSettings settings) {
   move_to_url("/", "dbname", "");
   char separator = '?';
   for (const auto& [name, value] : settings) {
-    url += fmt::format("{}{}={}", separator, name, url_escaped(value, "-._/,"));
+    url += fmt::format("{}{}={}", separator, name, url_escaped(value));
     separator = '&';
   }
   return url;

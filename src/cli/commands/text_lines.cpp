@@ -5,10 +5,11 @@
 #include <cstring>
 #include <stdexcept>
 
+#include <boost/locale/encoding_utf.hpp>
 #include <fmt/format.h>
 
+#include "client/input/transcoder.hpp"
 #include "client/input/typed_text.hpp"
-#include "core/utf8.hpp"
 
 namespace ql3::cli {
 
@@ -17,32 +18,17 @@ namespace {
 // Well above the longest valid line, whose ID has 255 bytes.
 constexpr std::size_t line_max = 4096;
 
-void append_utf8(std::string& text, char32_t code) {
-  constexpr char32_t lead_bits[] = {0, 0xC0, 0xE0, 0xF0};
-  const int tail = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text += static_cast<char>(lead_bits[tail] | (code >> (6 * tail)));
-  for (int shift = 6 * (tail - 1); shift >= 0; shift -= 6)
-    text += static_cast<char>(0x80 | ((code >> shift) & 0x3F));
-}
-
-bool is_valid_utf8(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t length = utf8_character(text, at);
-    if (length == 0) return false;
-    at += length;
-  }
-  return true;
-}
+std::string too_long() { return fmt::format("is longer than {} bytes", line_max); }
 
 // The length of the first line with its line end. Release 1.5.0 accepts a carriage return within
 // an ID, so one does not end a line that has exactly the two tabs of that format after it.
-std::size_t first_line_length(std::string_view text) {
-  const std::size_t carriage_return = text.find('\r');
-  if (carriage_return == std::string_view::npos) return text.size();
-  const std::string_view rest = text.substr(carriage_return);
-  const bool is_in_id = std::ranges::count(rest, '\t') == 2 &&
-                        std::ranges::count(text, '\t') == 2 && carriage_return > 0;
-  const bool is_at_end = rest.find_first_not_of("\r\n") == std::string_view::npos;
+std::size_t first_line_length(std::u16string_view text) {
+  const std::size_t carriage_return = text.find(u'\r');
+  if (carriage_return == std::u16string_view::npos) return text.size();
+  const std::u16string_view rest = text.substr(carriage_return);
+  const bool is_in_id = std::ranges::count(rest, u'\t') == 2 &&
+                        std::ranges::count(text, u'\t') == 2 && carriage_return > 0;
+  const bool is_at_end = rest.find_first_not_of(u"\r\n") == std::u16string_view::npos;
   return is_in_id || is_at_end ? text.size() : carriage_return + 1;
 }
 
@@ -79,44 +65,40 @@ std::optional<unsigned char> TextLines::read_byte() {
   return std::nullopt;
 }
 
-std::optional<char32_t> TextLines::read_utf16_unit() {
-  const std::optional<char32_t> first = read_byte();
-  if (!first) return std::nullopt;
-  const std::optional<char32_t> second = read_byte();
+std::optional<char16_t> TextLines::read_unit() {
+  const std::optional<unsigned> first = read_byte();
+  if (!first || encoding_ == Encoding::utf8) return first;
+  const std::optional<unsigned> second = read_byte();
   if (!second) reject("is not valid UTF-16");
   return encoding_ == Encoding::utf16_little_endian ? (*second << 8U) | *first
                                                     : (*first << 8U) | *second;
 }
 
-bool TextLines::append_character() {
-  if (encoding_ == Encoding::utf8) {
-    const std::optional<unsigned char> byte = read_byte();
-    if (byte) text_ += static_cast<char>(*byte);
-    return byte.has_value();
+std::string TextLines::in_utf8(const std::u16string& units) const {
+  if (encoding_ == Encoding::utf8) return {units.begin(), units.end()};
+  try {
+    return boost::locale::conv::utf_to_utf<char>(units, boost::locale::conv::stop);
+  } catch (const boost::locale::conv::conversion_error&) {
+    // The limit may have cut a surrogate pair.
+    reject(units.size() > line_max ? too_long() : "is not valid UTF-16");
   }
-  std::optional<char32_t> code = read_utf16_unit();
-  if (!code) return false;
-  if (*code >= 0xD800 && *code <= 0xDFFF) {
-    const char32_t low = read_utf16_unit().value_or(0);
-    if (*code >= 0xDC00 || low < 0xDC00 || low > 0xDFFF) reject("is not valid UTF-16");
-    code = 0x10000 + ((*code - 0xD800) << 10U) + (low - 0xDC00);
-  }
-  append_utf8(text_, *code);
-  return true;
 }
 
 std::optional<std::string> TextLines::next() {
   ++number_;
-  while (!text_.ends_with('\n') && text_.size() <= line_max + 2) {
-    if (!append_character()) break;
+  while (!units_.ends_with(u'\n') && units_.size() <= line_max + 2) {
+    const std::optional<char16_t> unit = read_unit();
+    if (!unit) break;
+    units_ += *unit;
   }
-  if (text_.empty()) return std::nullopt;
-  std::string line = text_.substr(0, first_line_length(text_));
-  text_.erase(0, line.size());
+  if (units_.empty()) return std::nullopt;
+  const std::size_t length = first_line_length(units_);
+  std::string line = in_utf8(units_.substr(0, length));
+  units_.erase(0, length);
   line.erase(line.find_last_not_of("\r\n") + 1);
   if (line.find('\0') != std::string::npos) reject("contains a NUL byte");
-  if (line.size() > line_max) reject(fmt::format("is longer than {} bytes", line_max));
-  if (!is_valid_utf8(line)) reject("is not valid UTF-8; save the file as UTF-8 or UTF-16");
+  if (line.size() > line_max) reject(too_long());
+  if (!input::is_valid_utf8(line)) reject("is not valid UTF-8; save the file as UTF-8 or UTF-16");
   // Files that were joined with cat have a mark on a later line too.
   return std::string(input::without_bom(line));
 }

@@ -23,13 +23,13 @@ class TextLines {
   enum class Encoding { utf8, utf16_little_endian, utf16_big_endian };
 
   std::optional<unsigned char> read_byte();
-  std::optional<char32_t> read_utf16_unit();
-  bool append_character();
+  std::optional<char16_t> read_unit();
+  std::string in_utf8(const std::u16string& units) const;
 
   std::istream& input_;
   std::deque<unsigned char> first_bytes_;  // read ahead to find the encoding
   Encoding encoding_ = Encoding::utf8;
-  std::string text_;  // decoded, and not yet returned
+  std::u16string units_;  // code units of either encoding that are not yet returned
   long long number_ = 0;
 };
 

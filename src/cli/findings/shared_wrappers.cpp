@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/base/database_in_use.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/base/remedy.hpp"
 
@@ -68,7 +69,7 @@ void report_missed_queues(std::span<const SupervisedFleet> queues, std::vector<F
       findings.push_back(
           {Severity::fail, "wrapper_elsewhere", queue.kind, name,
            "took jobs, but its wrapper has registered only with other queues",
-           fmt::format("add --schema {} to its ql3 run", presets::shell_word(queue.fleet.schema))});
+           fmt::format("add --schema {} to its ql3 run", quoted_for_shell(queue.fleet.schema))});
     }
   }
 }

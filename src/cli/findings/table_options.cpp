@@ -7,6 +7,7 @@
 
 #include <fmt/ranges.h>
 
+#include "cli/base/database_in_use.hpp"
 #include "cli/findings/setup.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/option_trials.hpp"
@@ -144,7 +145,7 @@ class OptionExamination {
     std::vector<std::string> words;
     for (const presets::OptionTrial& trial : plans_) {
       if (std::ranges::count(faulty_, trial.option) == 0) continue;
-      words.insert(words.end(), {trial.option, presets::shell_word(options_.*trial.value)});
+      words.insert(words.end(), {trial.option, quoted_for_shell(options_.*trial.value)});
     }
     return "correct this command, and run it: " +
            setup_command(queue_.settings.kind, fmt::to_string(fmt::join(words, " ")));

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/presets/table/installed.hpp"
+#include "client/input/typed_text.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli::presets {
@@ -39,8 +40,8 @@ std::string own_schema_of(const std::string& kind) {
 std::string kind_in_schema(const std::string& kind, const std::string& schema, bool is_table,
                            const std::set<std::string>& taken) {
   std::string name = kind + "_";
-  for (const unsigned char each : schema) {
-    name += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(std::tolower(each)) : '_';
+  for (const unsigned char each : input::lower_case(schema)) {
+    name += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(each) : '_';
   }
   const std::size_t length = is_table ? table_kind_max : static_cast<std::size_t>(kind_max);
   name.resize(std::min(name.size(), length));

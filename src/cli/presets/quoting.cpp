@@ -39,14 +39,4 @@ std::string sql_literal(std::string_view text) {
 
 std::string double_quoted(std::string_view name) { return enclose_sql(name, '"'); }
 
-std::string shell_word(const std::string& text) {
-  if (text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string::npos) {
-    return text;
-  }
-  if (text.find_first_of("\"$`\\!") == std::string::npos) return '"' + text + '"';
-  std::string word = "'";
-  for (const char each : text) word += each == '\'' ? "'\\''" : std::string(1, each);
-  return word + "'";
-}
-
 }  // namespace ql3::cli::presets

@@ -13,7 +13,4 @@ std::string sql_literal(std::string_view text);
 // A name as regclass and parse_ident() read it. Pass the result to sql_literal() or bind it.
 std::string double_quoted(std::string_view name);
 
-// One word of a shell command, quoted only if it must be.
-std::string shell_word(const std::string& text);
-
 }  // namespace ql3::cli::presets

@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "cli/base/database_in_use.hpp"
 #include "cli/queue_db/schema_tools.hpp"
 #include "cli/queue_db/script.hpp"
 #include "cli/base/log.hpp"
@@ -55,7 +56,7 @@ void advise_on_schema_option(Connection& connection, const std::vector<presets::
     log::warn(
         "{}: a worker that connects as {} is protected only if ql3 run has the option --schema "
         "{}{}",
-        first.settings.kind, roles, presets::shell_word(first.schema),
+        first.settings.kind, roles, quoted_for_shell(first.schema),
         concerned.size() == 1 ? ""
                               : fmt::format("; likewise for {} more, each with its own schema",
                                             concerned.size() - 1));

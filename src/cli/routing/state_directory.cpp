@@ -8,13 +8,13 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <libpq-fe.h>
 #include <unistd.h>
 
 #include "cli/base/command.hpp"
 #include "cli/queue_db/script.hpp"
 #include "cli/presets/quoting.hpp"
 #include "client/input/connection_string.hpp"
+#include "client/input/libpq_settings.hpp"
 #include "client/input/url_parameters.hpp"
 
 namespace ql3::cli::watch {
@@ -47,17 +47,14 @@ std::filesystem::path expand_home(const std::filesystem::path& path) {
 
 std::map<std::string, std::string> connection_values(const std::string& dsn) {
   std::map<std::string, std::string> values;
-  const auto add = [&values](PQconninfoOption* parsed) {
-    const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> owner(parsed,
-                                                                             PQconninfoFree);
-    for (; parsed != nullptr && parsed->keyword != nullptr; ++parsed) {
-      if (parsed->val != nullptr && *parsed->val != '\0') values[parsed->keyword] = parsed->val;
-    }
-    return owner != nullptr;
-  };
-  add(PQconndefaults());
   const std::string translated = input::to_libpq_dsn(dsn);
-  if (!add(PQconninfoParse(translated.c_str(), nullptr))) values["dbname"] = translated;
+  const input::LibpqSettings named =
+      input::parse_with_libpq(translated).value_or(input::LibpqSettings{{"dbname", translated}});
+  for (const input::LibpqSettings& settings : {input::libpq_defaults(), named}) {
+    for (const auto& [keyword, value] : settings) {
+      if (!value.empty()) values[keyword] = value;
+    }
+  }
   return values;
 }
 

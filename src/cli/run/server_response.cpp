@@ -1,11 +1,8 @@
 #include "cli/run/server_response.hpp"
 
-#include <memory>
-
-#include <libpq-fe.h>
-
 #include "client/database/failure_words.hpp"
 #include "client/input/connection_string.hpp"
+#include "client/input/libpq_settings.hpp"
 
 namespace ql3::cli::wrapper {
 
@@ -22,16 +19,10 @@ bool responds_to_ping(const ConnectionOptions& database) {
 }  // namespace
 
 std::string connection_setting(const ConnectionOptions& database, std::string_view keyword) {
-  using Settings = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
-  const std::string dsn = input::to_libpq_dsn(database.dsn);
-  const Settings sources[] = {{PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree},
-                              {PQconndefaults(), PQconninfoFree}};
-  for (const Settings& settings : sources) {
-    for (const PQconninfoOption* each = settings.get(); each && each->keyword; ++each) {
-      if (each->keyword == keyword && each->val != nullptr) return each->val;
-    }
-  }
-  return {};
+  input::LibpqSettings settings =
+      input::parse_with_libpq(input::to_libpq_dsn(database.dsn)).value_or(input::LibpqSettings());
+  settings.merge(input::libpq_defaults());
+  return settings[std::string(keyword)];
 }
 
 bool is_read_only_failure(const StoreError& error) {

@@ -19,7 +19,8 @@ namespace ql3::cli::watch {
 
 namespace {
 
-int detach_and_unregister(const DatabaseOptions& database, const std::string& kind, const Run& run) {
+int detach_and_unregister(const DatabaseOptions& database, const std::string& kind,
+                          const Run& run) {
   Connection queue(connection_to(database));
   const bool had_abandoned_objects = remove_abandoned_objects(queue);
   const std::vector<SourceName> sources = registered_sources(queue);
@@ -33,9 +34,7 @@ int detach_and_unregister(const DatabaseOptions& database, const std::string& ki
     bool any = false;
     for (const SourceName& source : sources) {
       // A mistyped kind must not remove the registration of a damaged queue.
-      if (!source.is_preset ||
-          !(has_run || input::same_name(source.kind, kind)))
-        continue;
+      if (!source.is_preset || !(has_run || input::same_name(source.kind, kind))) continue;
       const auto queues = presets::detect_queues(queue);
       const bool installed = std::any_of(queues.begin(), queues.end(), [&](const auto& each) {
         return each.installed_revision != 0 && each.settings.kind == source.kind;
@@ -60,8 +59,8 @@ int detach_and_unregister(const DatabaseOptions& database, const std::string& ki
     }
     const std::string kinds = kinds_hint(queue);
     if (kinds.empty() || (error.code() == StoreCode::not_ready && !lacks_extension(error))) throw;
-    throw StoreError("42704", {fmt::format("kind \"{}\" is not set up", kind),
-                               error.server().hint, kinds});
+    throw StoreError("42704",
+                     {fmt::format("kind \"{}\" is not set up", kind), error.server().hint, kinds});
   }
   unregister_removed_presets(true);
   if (code == done) forget_table_kind(queue, kind);

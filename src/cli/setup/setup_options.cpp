@@ -1,6 +1,6 @@
 #include "cli/setup/setup_options.hpp"
 
-#include <cctype>
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -11,6 +11,7 @@
 #include "cli/base/signals.hpp"
 #include "client/base/retry.hpp"
 #include "client/database/login_observer.hpp"
+#include "client/input/typed_text.hpp"
 
 namespace ql3::cli::watch {
 
@@ -23,10 +24,8 @@ bool may_appear_later(const StoreError& error) {
 
 // As the names of presets are read.
 void normalize_kind(std::string& kind) {
-  for (char& letter : kind) {
-    letter =
-        letter == '-' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  }
+  kind = input::lower_case(kind);
+  std::ranges::replace(kind, '-', '_');
 }
 
 }  // namespace

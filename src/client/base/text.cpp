@@ -1,6 +1,10 @@
 #include "client/base/text.hpp"
 
 #include <cctype>
+#include <memory>
+#include <new>
+
+#include <curl/curl.h>
 
 #include "core/utf8.hpp"
 
@@ -30,6 +34,13 @@ std::string ascii_text(std::string_view text) {
     at += size == 0 ? 1 : size;
   }
   return ascii;
+}
+
+std::string url_escaped(const std::string& text) {
+  const std::unique_ptr<char, decltype(&curl_free)> escaped(
+      curl_easy_escape(nullptr, text.c_str(), static_cast<int>(text.size())), curl_free);
+  if (!escaped) throw std::bad_alloc();
+  return escaped.get();
 }
 
 std::string owner_name(std::string_view host) {

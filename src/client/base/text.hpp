@@ -14,6 +14,9 @@ std::string clean_text(std::string_view text, std::size_t most);
 // The same with everything beyond ASCII turned into '?': every database can store it.
 std::string ascii_text(std::string_view text);
 
+// Percent-encodes all but the unreserved characters of a URL.
+std::string url_escaped(const std::string& text);
+
 // The first part of the owners that a host's processes are by default.
 std::string owner_name(std::string_view host);
 

@@ -10,6 +10,7 @@
 #include "client/database/login_observer.hpp"
 #include "client/database/server_certificate.hpp"
 #include "client/database/system_roots.hpp"
+#include "client/input/libpq_settings.hpp"
 #include "client/input/url_parameters.hpp"
 #include "client/store_error.hpp"
 #include "client/database/failure_words.hpp"
@@ -98,23 +99,9 @@ StoreError why_unreachable(std::string_view message) {
   return {unreachable, "the database cannot be reached"};
 }
 
-using Parsed = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
-
-// Null for what is no connection string.
-Parsed parse(const std::string& dsn) {
-  char* fault = nullptr;
-  Parsed parsed(PQconninfoParse(dsn.c_str(), &fault), PQconninfoFree);
-  PQfreemem(fault);
-  return parsed;
-}
-
 bool names_option(const std::string& dsn, std::string_view option) {
-  const Parsed parsed = parse(dsn);
-  if (!parsed) return false;
-  for (const PQconninfoOption* entry = parsed.get(); entry->keyword != nullptr; ++entry) {
-    if (option == entry->keyword) return entry->val != nullptr;
-  }
-  return false;
+  const std::optional<input::LibpqSettings> parsed = input::parse_with_libpq(dsn);
+  return parsed && parsed->contains(option);
 }
 
 // A service file's own setting would be overruled by an explicit parameter, so a service gets none.
@@ -198,24 +185,12 @@ bool may_be_on_former_primary(PGconn* connection) {
   // Servers report this from version 14 on.
   const char* const read_only = PQparameterStatus(connection, "default_transaction_read_only");
   if (read_only != nullptr && std::string_view(read_only) == "off") return false;
-  const Parsed settings(PQconninfo(connection), PQconninfoFree);
-  if (!settings) throw std::bad_alloc();
-  for (const PQconninfoOption* entry = settings.get(); entry->keyword != nullptr; ++entry) {
-    if (std::string_view(entry->keyword) == "target_session_attrs")
-      return entry->val != nullptr && std::string_view(entry->val) == "primary";
-  }
-  return false;
+  return input::libpq_settings_of(connection)["target_session_attrs"] == "primary";
 }
 
 bool lists_several_hosts(PGconn* connection) {
-  const Parsed settings(PQconninfo(connection), PQconninfoFree);
-  if (!settings) throw std::bad_alloc();
-  for (const PQconninfoOption* entry = settings.get(); entry->keyword != nullptr; ++entry) {
-    const std::string_view keyword = entry->keyword;
-    if ((keyword != "host" && keyword != "hostaddr") || entry->val == nullptr) continue;
-    if (std::string_view(entry->val).find(',') != std::string_view::npos) return true;
-  }
-  return false;
+  input::LibpqSettings settings = input::libpq_settings_of(connection);
+  return (settings["host"] + settings["hostaddr"]).find(',') != std::string::npos;
 }
 
 LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,

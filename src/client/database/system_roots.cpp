@@ -1,28 +1,17 @@
 #include "client/database/system_roots.hpp"
 
 #include <cstdlib>
-#include <memory>
-#include <string_view>
 
 #include <libpq-fe.h>
 #include <openssl/x509.h>
 #include <unistd.h>
 
+#include "client/input/libpq_settings.hpp"
 #include "client/input/url_parameters.hpp"
 
 namespace ql3 {
 
 namespace {
-
-using ConninfoOptions = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
-
-std::string conninfo_value(const ConninfoOptions& options, std::string_view keyword) {
-  for (const PQconninfoOption* each = options.get(); each != nullptr && each->keyword != nullptr;
-       ++each) {
-    if (keyword == each->keyword && each->val != nullptr) return each->val;
-  }
-  return {};
-}
 
 std::string variable_or(const char* name, const char* otherwise) {
   const char* const value = std::getenv(name);
@@ -36,9 +25,9 @@ std::optional<std::string> system_roots_file(const std::string& dsn) {
   if (input::effective_setting(dsn, "sslrootcert") != "system") return std::nullopt;
 
   const std::string mode = input::effective_setting(dsn, "sslmode");
-  const ConninfoOptions typed(PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
-  const bool is_default = mode == "prefer" && conninfo_value(typed, "sslmode").empty() &&
-                          variable_or("PGSSLMODE", "").empty();
+  input::LibpqSettings typed = input::parse_with_libpq(dsn).value_or(input::LibpqSettings());
+  const bool is_default =
+      mode == "prefer" && typed["sslmode"].empty() && variable_or("PGSSLMODE", "").empty();
   if (mode != "verify-full" && !is_default) {
     input::reject_connection_string("sslrootcert=system requires sslmode=verify-full");
   }

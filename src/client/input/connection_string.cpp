@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <cctype>
-#include <map>
-#include <memory>
 #include <optional>
 
 #include <fmt/format.h>
 #include <libpq-fe.h>
 
+#include "client/input/libpq_settings.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/input/url_parameters.hpp"
 
@@ -16,23 +15,9 @@ namespace ql3::input {
 
 namespace {
 
-using LibpqSettings = std::map<std::string, std::string>;
-
 constexpr std::string_view percent_encoding_advice =
     "special characters in the user name or password need percent-encoding (% as %25, @ as %40, "
     "/ as %2F)";
-
-// libpq's own error messages quote the input, so they are discarded.
-std::optional<LibpqSettings> parse_with_libpq(std::string_view dsn) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
-      PQconninfoParse(std::string(dsn).c_str(), nullptr), PQconninfoFree);
-  if (!options) return std::nullopt;
-  LibpqSettings settings;
-  for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
-    if (option->val != nullptr) settings[option->keyword] = option->val;
-  }
-  return settings;
-}
 
 // Tools such as "docker run --env-file" keep the quotes around a value.
 std::string_view without_enclosing_quotes(std::string_view text) {
@@ -106,7 +91,7 @@ bool loses_verification(std::string_view url, const std::string& effective_mode)
 std::string translate_database_url(std::string_view url, const std::string& scheme,
                                    UnknownParameters unknown) {
   const UrlDialect dialect = dialect_of_scheme(scheme);
-  if (const auto settings = parse_with_libpq(url)) {
+  if (const auto settings = parse_with_libpq(std::string(url))) {
     check_url_address(*settings);
     const auto mode = settings->find("sslmode");
     if (mode == settings->end() ||
@@ -199,7 +184,7 @@ std::string to_libpq_dsn(std::string_view typed, UnknownParameters unknown) {
     return translate_database_url(text, scheme, unknown);
   }
   // Untrimmed first: the last value may end with an escaped space.
-  if (parse_with_libpq(typed)) return std::string(typed);
+  if (parse_with_libpq(std::string(typed))) return std::string(typed);
   // An empty result would silently select libpq's default database.
   if (text.empty()) reject_connection_string("it has only quotes or invisible characters");
   std::string conninfo =

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <locale>
 #include <utility>
 
+#include <boost/algorithm/string/case_conv.hpp>
 #include <fmt/format.h>
 
 #include "core/utf8.hpp"
@@ -73,11 +75,11 @@ std::string describe_invisible_edge(std::string_view text) {
 }
 
 std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
+  return boost::algorithm::to_lower_copy(std::string(text), std::locale::classic());
+}
+
+bool contains_in_any_case(std::string_view text, std::string_view part) {
+  return lower_case(text).find(lower_case(part)) != std::string::npos;
 }
 
 }  // namespace ql3::input

@@ -20,5 +20,6 @@ std::string describe_invisible_edge(std::string_view text);
 
 // Folds ASCII letters only, whatever the locale.
 std::string lower_case(std::string_view text);
+bool contains_in_any_case(std::string_view text, std::string_view part);
 
 }  // namespace ql3::input

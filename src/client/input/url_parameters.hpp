@@ -18,9 +18,6 @@ enum class UnknownParameters { reject, ignore };
 std::string translate_url_query(std::string_view query, UrlDialect dialect,
                                 UnknownParameters unknown);
 
-// The parameters that the linked libpq knows.
-const std::vector<std::string>& libpq_keywords();
-
 // The value that a connection would use: that of `dsn`, its service, the environment or libpq.
 std::string effective_setting(const std::string& dsn, std::string_view keyword);
 

@@ -123,8 +123,7 @@ granted_kinds::granted_kinds(unsigned profiles) : profiles_(profiles), every_(is
     ArrayBuildState* found = nullptr;
     each_grant(profiles, [&](const held_grant& held) {
       every_ = every_ || held.kinds == nullptr;
-      if (held.covers(dispatch_kind))
-        dispatch_roles_ = lappend(dispatch_roles_, TextDatumGetCString(held.role_name));
+      if (held.covers(dispatch_kind)) dispatch_roles_ = lappend(dispatch_roles_, TextDatumGetCString(held.role_name));
       for (int at = 0; at < held.count; ++at)
         found = accumArrayResult(found, held.kinds[at], false, TEXTOID, CurrentMemoryContext);
       return true;

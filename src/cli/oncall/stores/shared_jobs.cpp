@@ -1,6 +1,5 @@
 // How SharedStore lists and counts the jobs of its source.
 #include <algorithm>
-#include <cctype>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -10,6 +9,7 @@
 #include "cli/oncall/stores/shared_store.hpp"
 #include "client/database/values.hpp"
 #include "client/evidence/incarnation/evidence.hpp"
+#include "client/input/typed_text.hpp"
 #include "client/worker/reason_code.hpp"
 #include "core/limits.hpp"
 
@@ -101,11 +101,7 @@ bool passes_filter(const oncall::Job& job, const oncall::JobFilter& filter) {
   if (filter.host && !oncall::is_on_host(job.worker, *filter.host)) return false;
   const std::string search = filter.search.value_or("");
   const auto has_search = [&](const std::string& text) {
-    const auto is_same = [](unsigned char one, unsigned char other) {
-      return std::tolower(one) == std::tolower(other);
-    };
-    return std::search(text.begin(), text.end(), search.begin(), search.end(), is_same) !=
-           text.end();
+    return input::contains_in_any_case(text, search);
   };
   return search.empty() || has_search(job.id) || has_search(job.worker.identity) ||
          has_search(job.reason);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/base/database_in_use.hpp"
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
@@ -62,9 +63,9 @@ std::string sparing_note(const AttemptColumns& columns, const Settings& settings
              " These options raise the job's limit at each requeue. That spares crashes too,\n"
              "so only --max-deaths then ends a crash loop:\n"
              "  --requeue {} --fail {} --fail-when {} --max-deaths {}\n",
-             shell_word(fmt::format("{0}, {1} = {1} + 1", options.requeue, columns.limit)),
-             shell_word(options.fail.empty() ? std::string(edit_marker) : options.fail),
-             shell_word(is_last), settings.max_deaths.value_or(5));
+             quoted_for_shell(fmt::format("{0}, {1} = {1} + 1", options.requeue, columns.limit)),
+             quoted_for_shell(options.fail.empty() ? std::string(edit_marker) : options.fail),
+             quoted_for_shell(is_last), settings.max_deaths.value_or(5));
 }
 
 }  // namespace

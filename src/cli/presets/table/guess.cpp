@@ -12,6 +12,7 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/waiting_rows.hpp"
+#include "client/input/typed_text.hpp"
 
 namespace ql3::cli::presets {
 
@@ -123,10 +124,8 @@ std::vector<std::string> labels_like(const std::vector<std::string>& labels,
   std::vector<std::string> found;
   for (const std::string_view word : words) {
     for (const std::string& label : labels) {
-      std::string plain;
-      for (const unsigned char each : label) {
-        if (std::isalpha(each) != 0) plain += static_cast<char>(std::tolower(each));
-      }
+      std::string plain = input::lower_case(label);
+      std::erase_if(plain, [](unsigned char each) { return std::isalpha(each) == 0; });
       if (plain == word && std::ranges::find(found, label) == found.end()) found.push_back(label);
     }
   }
@@ -343,9 +342,9 @@ std::string command_with(std::string_view command, const std::string& table, Gue
   const std::string evidence =
       sentences.empty() ? "" : fmt::format("{}: ", fmt::join(sentences, ". "));
   return fmt::format("{}ql3 {} --table {} --running {} {} {}{}{}", evidence, command,
-                     shell_word(table), shell_word(guess.running),
+                     quoted_for_shell(table), quoted_for_shell(guess.running),
                      guess.fails ? "--fail" : "--requeue",
-                     shell_word(fmt::format("{}", fmt::join(guess.assignments, ", "))),
+                     quoted_for_shell(fmt::format("{}", fmt::join(guess.assignments, ", "))),
                      guess.inserter_runs ? " --inserter-runs" : "", printed_dsn_option(command));
 }
 

@@ -10,22 +10,15 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/table/placeholders.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "client/input/typed_text.hpp"
 
 namespace ql3::cli::presets {
 
 namespace {
 
-std::string folded_name(std::string_view name) {
-  std::string folded;
-  for (const unsigned char each : name) {
-    folded += static_cast<char>(each < 0x80 ? std::tolower(each) : each);
-  }
-  return folded;
-}
-
 void reject_stray_words_in(std::string_view option, const std::string& text, bool is_set_list) {
   const std::vector<SqlToken> tokens = split_sql(option, text);
-  const std::string marker = folded_name(edit_marker);
+  const std::string marker = input::lower_case(edit_marker);
   if (std::ranges::any_of(tokens, [&](const SqlToken& each) { return each.is(marker); })) {
     throw OptionError(option, fmt::format("this is still a template. Check it against the "
                                           "application's code, and replace or remove {}",
@@ -118,7 +111,7 @@ void reject_stray_words(const TableOptions& options) {
 }
 
 std::string missing_quotes(const std::string& name, const std::vector<std::string>& columns) {
-  const auto found = std::ranges::find(columns, name, folded_name);
+  const auto found = std::ranges::find(columns, name, input::lower_case);
   if (found == columns.end() || *found == name) return {};
   return fmt::format("column {0} has capitals, so it needs double quotes: {1}", *found,
                      double_quoted(*found));

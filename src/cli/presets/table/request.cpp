@@ -18,6 +18,7 @@
 #include "cli/presets/table/sql_text.hpp"
 #include "cli/presets/table/virtual_columns.hpp"
 #include "client/input/names.hpp"
+#include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
 #include "core/names.hpp"
 
@@ -27,8 +28,8 @@ namespace {
 
 std::string kind_from_name(const std::string& name) {
   std::string kind;
-  for (const unsigned char each : name) {
-    kind += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(std::tolower(each)) : '_';
+  for (const unsigned char each : input::lower_case(name)) {
+    kind += each < 0x80 && std::isalnum(each) != 0 ? static_cast<char>(each) : '_';
   }
   if (!is_kind(kind)) kind = "table_" + kind;
   return kind.substr(0, table_kind_max);

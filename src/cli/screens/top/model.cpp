@@ -1,9 +1,10 @@
 #include "cli/screens/top/model.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include <fmt/format.h>
+
+#include "client/input/typed_text.hpp"
 
 namespace ql3::cli {
 
@@ -11,18 +12,12 @@ namespace {
 
 constexpr std::size_t typed_max = 500;
 
-bool same_letter(char a, char b) {
-  return std::tolower(static_cast<unsigned char>(a)) == std::tolower(static_cast<unsigned char>(b));
-}
-
-bool has_part(const std::string& text, const std::string& part) {
-  return std::search(text.begin(), text.end(), part.begin(), part.end(), same_letter) != text.end();
-}
-
 bool passes(const TopRow& row, const std::string& filter) {
-  return filter.empty() || has_part(row.state, filter) || has_part(row.label, filter) ||
-         has_part(row.kind, filter) || has_part(row.id, filter) || has_part(row.owner, filter) ||
-         has_part(row.type, filter) || has_part(row.detail, filter);
+  const auto texts = {&row.state, &row.label, &row.kind,  &row.id,
+                      &row.owner, &row.type,  &row.detail};
+  return filter.empty() || std::any_of(texts.begin(), texts.end(), [&](const std::string* text) {
+           return input::contains_in_any_case(*text, filter);
+         });
 }
 
 // Numbers: the most first. Words: as in a dictionary.

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "client/base/text.hpp"
 #include "client/input/files.hpp"
 #include "client/evidence/kubernetes/objects.hpp"
 #include "client/evidence/kubernetes/pod_table.hpp"
@@ -58,16 +59,6 @@ std::string own_namespace() {
   std::string name;
   std::ifstream(service_account_file("namespace")) >> name;
   return name;
-}
-
-std::string url_escaped(const std::string& text) {
-  std::string out;
-  for (const char c : text) {
-    const bool plain = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                       c == '-' || c == '_' || c == '.';
-    out += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return out;
 }
 
 Api::Api(Access access) : access_(std::move(access)) {

@@ -25,8 +25,6 @@ bool runs_in_pod();
 // The namespace of that service account, or an empty string.
 std::string own_namespace();
 
-std::string url_escaped(const std::string& text);
-
 // Thread rule: any thread.
 class Api {
  public:

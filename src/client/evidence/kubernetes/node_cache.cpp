@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "client/base/text.hpp"
 #include "client/evidence/kubernetes/objects.hpp"
 
 namespace ql3::kube {
