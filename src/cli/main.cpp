@@ -24,7 +24,6 @@
 #include "cli/base/log.hpp"
 #include "cli/base/database.hpp"
 #include "cli/base/choice.hpp"
-#include "cli/base/detach_consent.hpp"
 #include "cli/base/help.hpp"
 #include "cli/base/usage_error.hpp"
 #include "cli/base/output.hpp"
@@ -135,7 +134,7 @@ std::optional<int> read_command_line(CLI::App& program, int argc, char** argv, s
       (name == "explain" && command.get_option("KIND")->as<std::string>() == "dispatch");
   set_invocation({name, is_dispatch, database_setting(command, words, database.url)});
   run = database.under_watch == UnderWatch::unregister
-            ? ask_before_detach(command, watch::with_unregistration(command, run))
+            ? watch::with_unregistration(command, run)
             : watch::route_command(command, database, run);
   if (!is_dispatch && (name == "status" || name == "explain" || name == "web" || name == "requeue"))
     run = explain_missing_setup(run);

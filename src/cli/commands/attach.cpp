@@ -242,7 +242,7 @@ const Command detach_command(
       presets::add_lock_limits(app, options->request.locks);
       app.footer("Example:\n  ql3 detach river");
       add_dry_run(app, options->request.dry_run);
-      app.add_flag("--yes")->description("do not ask for confirmation; a script is never asked");
+      app.add_flag("--yes")->description("do not ask for confirmation");
       add_database_options(app, options->database);
       return [options] { return detach(*options); };
     });

@@ -4,13 +4,13 @@
 #include <string>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "cli/base/command.hpp"
 #include "cli/routing/routing.hpp"
 #include "cli/base/exit_code.hpp"
 #include "cli/base/log.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
-#include "cli/base/detach_consent.hpp"
 
 namespace ql3::cli {
 
@@ -24,6 +24,11 @@ struct PauseOptions {
   std::string reason;
   Consent consent;
 };
+
+// An interactive shell gives each command a process group. A script's commands share the script's.
+bool was_typed_at_a_prompt() {
+  return tcgetpgrp(STDIN_FILENO) == getpid() && isatty(STDERR_FILENO) != 0;
+}
 
 // Answers paused, resumed, or unchanged where it was so already.
 int change_pause(const PauseOptions& options, std::string_view word) {

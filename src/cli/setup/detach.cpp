@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "cli/base/exit_code.hpp"
 #include "cli/base/hint.hpp"
 #include "cli/presets/queue.hpp"
@@ -71,11 +73,17 @@ int detach_and_unregister(const DatabaseOptions& database, const std::string& ki
 
 Run with_unregistration(const CLI::App& command, Run detach) {
   const std::string kind = typed_option(command, "KIND").value_or("");
-  if (input::same_name(kind, "dispatch") || typed_option(command, "--dry-run")) return detach;
+  if (typed_option(command, "--dry-run")) return detach;
+  const Consent consent{.yes = typed_option(command, "--yes").has_value()};
   const DatabaseOptions database{typed_option(command, "--dsn").value_or(""),
                                  typed_option(command, "--json").has_value()};
-  return [database, kind, run = std::move(detach)] {
-    return detach_and_unregister(database, kind, run);
+  return [database, kind, consent, run = std::move(detach)]() -> int {
+    const std::string action = fmt::format(
+        "stop recovering the jobs of kind {}, and drop any objects that ql3 installed for it, "
+        "with their history; no job is changed",
+        kind);
+    if (!agreed(consent, action)) return not_converged;
+    return input::same_name(kind, "dispatch") ? run() : detach_and_unregister(database, kind, run);
   };
 }
 

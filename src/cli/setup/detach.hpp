@@ -5,7 +5,8 @@
 
 namespace ql3::cli::watch {
 
-// Wraps the parsed command, so that it also removes the kind's registration and stored options.
+// Wraps the parsed command, so that it asks first, and also removes the kind's registration and
+// stored options.
 Run with_unregistration(const CLI::App& command, Run detach);
 
 }  // namespace ql3::cli::watch

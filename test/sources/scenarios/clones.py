@@ -36,7 +36,7 @@ def clone_changes_no_record(site):
     tenant.connection.close()
 
     site.ql3("setup", "--yes", "--schema", "acme", "--kind", "acme", *site.source.attach_options)
-    site.ql3("detach", "acme")
+    site.ql3("detach", "acme", "--yes")
     site.db.rows("DROP SCHEMA acme CASCADE")
     victim.kill()
     site.await_state("lost", "waiting")

@@ -168,7 +168,7 @@ def change_of_form(site):
     attach(*(site.source.attach_options[-4:] if site.source.is_table else ("--no-trigger",)))
     site.same((own_objects(site), site.db.value(schema)), (0, objects), "and the way back removes all that they need")
     after_a_survey(site)
-    site.ql3("detach", site.kind)
+    site.ql3("detach", site.kind, "--yes")
     site.same(site.db.value("SELECT to_regnamespace(%s)", f"ql3_queue_{site.kind}"), None, "ql3 detach removes everything")
 
 

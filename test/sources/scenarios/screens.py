@@ -64,7 +64,7 @@ def park_all_names_what_it_leaves(site):
 
     site.ok(until(is_parked_by_advice, "the park"), "the option that it prints selects the job")
     site.ql3("requeue", site.kind, site.ids["stuck"], "--force", "--reason", "it is dead", "--yes")
-    site.has(site.ql3("detach", "task", codes=(3,)), "These kinds are set up: tasks.", "a detach of an unknown kind lists the kinds")
+    site.has(site.ql3("detach", "task", "--yes", codes=(3,)), "These kinds are set up: tasks.", "a detach of an unknown kind lists the kinds")
 
 
 @scenario(only("no_watcher", because="the workers are read in the same way in every mode"), no_watcher=True, extended=True)
@@ -107,6 +107,6 @@ def other_login_is_told_the_role(site):
     for role in f"staff_{site.database}", "postgres":
         for words in (["doctor"], ["status"], ["workers"], ["audit"], ["explain", *job], ["requeue", *job, "--reason", "r", "--yes"],
                       ["pause", site.kind, "--reason", "r"], ["setup", "--yes"], ["setup", "--kind", site.kind, "--max-deaths", "2", "--yes"],
-                      *[["detach", site.kind]] * (role != "postgres")):
+                      *[["detach", site.kind, "--yes"]] * (role != "postgres")):
             said = site.ql3(*words, codes=(1, 2, 3), QL3_DSN=dsn_of(site.server, role, site.database))
             site.has(said.lower(), 'connect as role "app"', f"{' '.join(words[:2])} as {role.partition('_')[0]}")

@@ -30,7 +30,7 @@ def kind_changes_one_queue(site):
     site.same([settings(site, kind)["max_deaths"] for kind in (site.kind, "mails")], [9, 7], "--kind changes only its queue")
     if site.source.is_table:
         site.same(settings(site, site.kind)["job_table"]["options"]["type"], "'changed'", "also an option of its table")
-    site.ql3("detach", "mails")
+    site.ql3("detach", "mails", "--yes")
     site.same(kinds_of_wrappers(site), before, "the queue keeps its party")
     victim.kill()
     site.await_state("lost", "waiting")

@@ -80,7 +80,7 @@ class Site(StagedQueue):
         return self.ql3("attach", "--preset", self.queue.name, "--dry-run", *words).out
 
     def detach(self, *words, **options):
-        return self.ql3("detach", self.queue.name, *words, **options)
+        return self.ql3("detach", self.queue.name, "--yes", *words, **options)
 
     def supervise(self, kind=None):
         return self.ql3("supervise", "--once", "--probe", f"{kind or self.queue.kind}={PROBE}", "--lease", "1min", "--probe-timeout", "20s",
