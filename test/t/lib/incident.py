@@ -79,7 +79,8 @@ class Visitor:
     def __init__(self, link):
         url = urllib.parse.urlsplit(link)
         self.address = url.netloc
-        self.login = f"{url.path}?{url.query}"
+        self.prefix = url.path.removesuffix("/login")
+        self.login = f"/login?{url.query}"
         self.cookie = ""
         self.send("GET", self.login)
         self.set_cookie = self.headers["Set-Cookie"]
@@ -88,7 +89,7 @@ class Visitor:
 
     def send(self, method, path, body=None, **headers):
         connection = http.client.HTTPConnection(self.address, timeout=DEADLINE)
-        connection.request(method, path, body, {"Cookie": self.cookie, "Origin": f"http://{self.address}", **headers})
+        connection.request(method, self.prefix + path, body, {"Cookie": self.cookie, "Origin": f"http://{self.address}", **headers})
         with connection.getresponse() as response:
             self.headers = response.headers
             text = response.read().decode()
@@ -100,4 +101,4 @@ class Visitor:
         return self.send("GET", f"{path}?{urllib.parse.urlencode(fields)}")
 
     def post(self, path, fields, **headers):
-        return self.send("POST", path, urllib.parse.urlencode({"token": self.token, **fields}), **headers)
+        return self.send("POST", path, urllib.parse.urlencode({"token": self.token, **fields}, doseq=True), **headers)

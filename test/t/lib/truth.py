@@ -116,7 +116,7 @@ def overview_page(launch):
 
 def page_requeues(launch):
     section = overview_page(launch).partition("<h2>Latest requeues</h2>")[2].partition("<h2>")[0]
-    return {html.unescape(name).partition(" ")[2] for name in re.findall(r'<a href="/job[^"]*">([^<]*)</a>', section)}
+    return {html.unescape(name).partition(" ")[2] for name in re.findall(r'<a href="\./job[^"]*">([^<]*)</a>', section)}
 
 
 def measured_recoveries(world):
