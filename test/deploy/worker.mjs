@@ -18,6 +18,9 @@ async function job(payload) {
 const shell = (payload) => promisify(exec)(payload.command);
 
 // graphile-worker waits for its job until it is killed. Other workers abandon theirs.
-process.once("SIGTERM", () => existsSync("/srv/jobs/exit-at-once") && process.exit());
+process.once("SIGTERM", () => {
+  if (existsSync("/srv/jobs/exit-at-once")) process.exit();
+  appendFileSync("/srv/jobs/signalled", "");
+});
 
 await run({ connectionString: process.env.DATABASE_URL, concurrency: 1, taskList: { job, shell } });
