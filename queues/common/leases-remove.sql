@@ -3,7 +3,8 @@
 
 DROP FUNCTION IF EXISTS
   ql3_home.incarnation(),
-  ql3_home.database_id(),
+  ql3_home.system_identifier(),
+  ql3_home.is_copied(oid, oid, oid, bigint),
   ql3_home.incarnation_register(text, interval, text, integer, interval, boolean),
   ql3_home.incarnation_renew(text, boolean),
   ql3_home.incarnation_exit(text, integer),

@@ -55,20 +55,29 @@ ALTER TABLE ql3_home.incarnations
   ADD COLUMN IF NOT EXISTS children       integer[],    -- the PIDs of its tree
   ADD COLUMN IF NOT EXISTS children_at    timestamptz;  -- the last report that concerns jobs
 
--- This table's OID and database_id() at the last renewal. A row with others was copied here, so its silence
--- means nothing. A failover keeps both.
-ALTER TABLE ql3_home.incarnations ADD COLUMN IF NOT EXISTS renewed_in oid, ADD COLUMN IF NOT EXISTS renewed_db text;
+-- Where the last renewal was made. Two new servers give the same dump the same OIDs, so those are not enough.
+ALTER TABLE ql3_home.incarnations
+  ADD COLUMN IF NOT EXISTS renewed_in     oid,     -- this table
+  ADD COLUMN IF NOT EXISTS renewed_db     oid,
+  ADD COLUMN IF NOT EXISTS renewed_system bigint;
 
--- Two new servers give the same dump the same OIDs. A provider may hide the system identifier.
-CREATE OR REPLACE FUNCTION ql3_home.database_id() RETURNS text
+-- NULL if the server hides it. No renewal may fail for that.
+CREATE OR REPLACE FUNCTION ql3_home.system_identifier() RETURNS bigint
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
-DECLARE
-  server text;
 BEGIN
-  IF has_function_privilege('pg_control_system()', 'EXECUTE') THEN
-    server := (SELECT system_identifier FROM pg_control_system());
-  END IF;
-  RETURN concat(server, '/') || (SELECT oid FROM pg_database WHERE datname = current_database());
+  RETURN (pg_control_system()).system_identifier;
+EXCEPTION WHEN OTHERS THEN
+  RETURN NULL;
+END $ql3$;
+
+-- Whether a row of the incarnations was copied here. Its wrapper reports to the original, so its silence means
+-- nothing. A failover keeps all three values. One that is unknown on either side shows no copy.
+CREATE OR REPLACE FUNCTION ql3_home.is_copied(own_table oid, renewed_in oid, renewed_db oid, renewed_system bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $ql3$
+BEGIN
+  RETURN (renewed_in <> own_table
+          OR renewed_db <> (SELECT oid FROM pg_database WHERE datname = current_database())
+          OR renewed_system <> ql3_home.system_identifier()) IS TRUE;
 END $ql3$;
 
 -- "GRANT ... ON ALL TABLES IN SCHEMA" must not allow that either.
@@ -227,7 +236,8 @@ BEGIN
   UPDATE ql3_home.incarnations
      SET renewed_at = moment, steady_since = me.steady_since, freezes = will_freeze,
          server_started = pg_postmaster_start_time(), renewed_in = tableoid,
-         renewed_db = (SELECT ql3_home.database_id())
+         renewed_db = (SELECT oid FROM pg_database WHERE datname = current_database()),
+         renewed_system = ql3_home.system_identifier()
    WHERE id = me.id;
 
   -- The longer of the two leases applies: a caller with a long lease overlooks short outages.
@@ -237,7 +247,7 @@ BEGIN
            SELECT id FROM ql3_home.incarnations
             WHERE role = session_user AND ended_at IS NULL AND leased_at < moment - me.lease * 1.5
               AND greatest(renewed_at, me.steady_since) + greatest(lease, me.lease) * 1.5 < moment
-              AND (renewed_in = tableoid AND renewed_db = (SELECT ql3_home.database_id())) IS NOT FALSE
+              AND NOT ql3_home.is_copied(tableoid, renewed_in, renewed_db, renewed_system)
               FOR UPDATE SKIP LOCKED));
 
   PERFORM FROM ql3_home.incarnations

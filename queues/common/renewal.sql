@@ -15,9 +15,11 @@ DECLARE
   me record;
 BEGIN
   -- A gap, a new server and a witness's note all need incarnation_attend to see the last renewal.
-  UPDATE ql3_home.incarnations SET renewed_at = moment, renewed_in = tableoid
+  -- So does a row that was copied here, or that does not yet say where it was renewed.
+  UPDATE ql3_home.incarnations SET renewed_at = moment
    WHERE id = own_id AND role = session_user AND coalesce(ended_at, presumed_on, heard_at, presumed_at) IS NULL
      AND renewed_at BETWEEN clock_timestamp() - lease / 3 AND moment AND server_started = pg_postmaster_start_time()
+     AND renewed_in = tableoid AND renewed_db = (SELECT oid FROM pg_database WHERE datname = current_database())
   RETURNING role, pooled, lease, freezes, forfeited, stoppable, presume_after, tag_seen, backend, last_session, recovers
        INTO me;
   IF NOT FOUND OR me.freezes OR me.forfeited OR NOT me.stoppable

@@ -24,6 +24,7 @@ BEGIN
       FROM ql3_home.incarnations AS i JOIN ql3_home.witness_turns AS route USING (role, pooled)
      WHERE i.role = session_user AND i.ended_at IS NULL AND i.pooled <= me.pooled
        AND i.presumed_on = pg_postmaster_start_time()
+       AND NOT ql3_home.is_copied(i.tableoid, i.renewed_in, i.renewed_db, i.renewed_system)
        AND (i.presumed_at < now() - interval '3 s' OR route.refused_at > now() - interval '10 s') IS NOT TRUE
      ORDER BY 2
   LOOP

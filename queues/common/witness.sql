@@ -96,7 +96,7 @@ BEGIN
   PERFORM FROM ql3_home.incarnations
     WHERE role = session_user AND ended_at IS NULL AND presume_after IS NOT NULL
       AND (renewed_at < moment - interval '3 s' OR backend NOT IN (SELECT unnest(backends)))
-      AND (renewed_in = tableoid AND renewed_db = (SELECT ql3_home.database_id())) IS NOT FALSE
+      AND NOT ql3_home.is_copied(tableoid, renewed_in, renewed_db, renewed_system)
       AND (NOT ql3_home.is_presumed(presumed_at, presumed_on, forfeited) OR open_sessions IS NOT NULL
            OR left(id, 20) = ANY (tags))
     LIMIT 1;
@@ -145,7 +145,7 @@ BEGIN
        AND (me.pooled OR NOT i.pooled)
        AND abs(date_part('epoch', moment - route.counted_at)) <= 4
        AND i.renewed_at < moment
-       AND (i.renewed_in = i.tableoid AND i.renewed_db = (SELECT ql3_home.database_id())) IS NOT FALSE
+       AND NOT ql3_home.is_copied(i.tableoid, i.renewed_in, i.renewed_db, i.renewed_system)
        AND (i.renewed_at < moment - interval '3 s' OR i.backend IS NOT NULL AND s.pid IS NULL)
        AND (NOT ql3_home.is_presumed(i.presumed_at, i.presumed_on, i.forfeited) OR t.active_at > i.presumed_at
             OR i.open_sessions IS NOT NULL AND (t.tag IS NOT NULL OR NOT i.presumption_used))

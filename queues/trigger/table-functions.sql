@@ -181,6 +181,9 @@ BEGIN
     WHEN doubt = 'unseen' THEN
       'This job was changed without being recorded by ql3''s triggers [unrecorded_write]. Let it finish, or '
       'requeue it if its worker has stopped.'
+    WHEN doubt = 'copied' THEN
+      'This job was copied from another database, where its worker may still run it [copied]. After a restore, '
+      'requeue it once that worker has stopped; in a staging copy, a requeue runs production''s job.'
     WHEN doubt = 'rewritten' THEN
       'A migration rewrote the table while this job was running, so ql3 no longer knows its worker '
       '[table_rewritten]. Let it finish, or requeue it if its worker has stopped.'

@@ -81,7 +81,10 @@ SELECT a.id,
                             OR c.state IS NOT DISTINCT FROM 'child_exited') AS s (is_dead)
  CROSS JOIN LATERAL (SELECT CASE
          WHEN NOT r.is_current
-         THEN CASE WHEN ql3_home.is_rewritten(j.xmin) THEN 'rewritten' ELSE 'unseen' END
+         THEN CASE WHEN EXISTS (SELECT FROM ql3_home.incarnations AS o
+                                 WHERE o.id = h.holder
+                                   AND ql3_home.is_copied(o.tableoid, o.renewed_in, o.renewed_db, o.renewed_system)) THEN 'copied'
+                   WHEN ql3_home.is_rewritten(j.xmin) THEN 'rewritten' ELSE 'unseen' END
          WHEN h.holder = '' THEN a.cause
          WHEN s.is_dead IS NOT TRUE
          THEN CASE WHEN a.edits IS NOT NULL OR a.holders <> ARRAY[a.taker]

@@ -19,8 +19,8 @@ def start_server(name, *settings):
 
 
 class Copied(QueueDatabase):
-    def __init__(self, server, tables=""):
-        super().__init__(server, f"copied_{next(numbers)}")
+    def __init__(self, server, tables="", name=None):
+        super().__init__(server, name or f"copied_{next(numbers)}")
         self.dsn, self.db = dsn_of(server, "app", self.database), self.connect()
         self.environment = {"QL3_DSN": self.dsn, "PATH": f"{os.path.dirname(PROGRAM)}:{server.programs}:{os.environ['PATH']}"}
         if tables:

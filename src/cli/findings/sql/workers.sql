@@ -14,7 +14,9 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                  ended_at IS NULL AND renewed_at + greatest(lease, '15 s') >= now()
                    AND to_jsonb(i) ->> 'presumed_at' IS NULL
                    -- A dump copies the reports of wrappers that have never seen this database.
-                   AND ((to_jsonb(i) ->> 'renewed_in')::oid = read_from) IS NOT FALSE AS is_live,
+                   AND ((to_jsonb(i) ->> 'renewed_in')::oid = read_from
+                        AND (to_jsonb(i) ->> 'renewed_db')::oid
+                            = (SELECT oid FROM pg_database WHERE datname = current_database())) IS NOT FALSE AS is_live,
                  ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz
                    > greatest(renewed_at + '6 s', now() - interval '1 min') AS is_outlived,
                  -- After a normal stop, a backend needs a moment to exit, and first finishes its statement.
