@@ -32,6 +32,8 @@ spec:
       containers:
       - name: ql3
         image: ql3-watch
+        # With --take-over, the wrappers stop recovering, even while no watcher runs.
+        args: [watch, --yes, --wait, --take-over]
         env:
         - name: QL3_DSN
           valueFrom:

@@ -39,6 +39,6 @@ inline constexpr const char* schema_option_advice =
 
 // For a feature or a login that the wrappers cannot serve.
 inline constexpr const char* takeover_advice =
-    "let ql3 watch recover the queue instead of the wrappers";
+    "let ql3 watch --take-over recover the queue instead of the wrappers";
 
 }  // namespace ql3::cli

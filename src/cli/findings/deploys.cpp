@@ -83,7 +83,8 @@ std::vector<Finding> examine_restarts(const std::string& kind, const RestartFact
   report(facts.restarted_workers, restarted);
   report(facts.restartable_queues,
          warning("worker_stalled", "a live worker of this queue has stopped fetching",
-                 "restart it; ql3 watch --restart-stalled 5m does that automatically, and then "
+                 "restart it; ql3 watch --take-over --restart-stalled 5m does that automatically, "
+                 "and then "
                  "recovers the queue instead of the wrappers"));
   return found;
 }

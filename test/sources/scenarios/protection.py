@@ -63,7 +63,7 @@ def large_table(site):
 @scenario(alone, in_a_table, no_watcher=True)
 def watcher_is_removed(site):
     site.set_up()
-    watcher = site.start(PROGRAM, "watch")
+    watcher = site.start(PROGRAM, "watch", "--take-over")
     until(lambda: site.db.value("SELECT count(*) FROM ql3_watch_public.ql3_watch_reports WHERE kind = 'tasks'"), "the watcher's report")
     site.has(site.ql3("setup", "--yes", "--no-watcher", codes=(3,)), "a watcher is running", "the setup fails while the watcher reports")
     watcher.terminate()
