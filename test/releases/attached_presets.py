@@ -4,9 +4,10 @@ import ast
 import os
 import socket
 
+from sightings import DEAD_PID, sighting_of_the_dead
 from tap import ok, same
 
-DEAD_PID, LIVE_PID = 4194303, 1
+LIVE_PID = 1
 PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
 
 
@@ -34,6 +35,7 @@ def attach(server, tree):
 
 def check(db, tree):
     db.rows("ALTER EXTENSION ql3 UPDATE")
+    db.rows(sighting_of_the_dead())
     for name, (_, _, first_job, requeued, *_) in fixtures(tree).items():
         kind = name.replace("-", "_")
         result = db.ql3("supervise", "--once", "--probe", f"{name}={PROBE}", user="supervisor")

@@ -20,7 +20,7 @@ from presets.queues import GRAPHILE, QUEUES
 from queue_database import QueueDatabase
 from release import output
 from private_server import private_programs
-from watched import PROBE, TABLES, until
+from watched import NAMED_TABLES, PROBE, until
 from wrapped import ENVIRONMENT, SCRATCH, Logged, Session, dsn_of, vanish
 
 HOST = socket.gethostname()
@@ -72,7 +72,7 @@ def create_template(server):
         else:
             print(f'1..0 # SKIP {queue.name} is not installed: run "make tools"')
             sys.exit(0)
-    owner.rows(f"""{TABLES};
+    owner.rows(f"""{NAMED_TABLES};
         GRANT USAGE ON SCHEMA {SCHEMAS} TO worker;
         GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {SCHEMAS} TO worker;
         GRANT USAGE ON ALL SEQUENCES IN SCHEMA {SCHEMAS} TO worker;

@@ -2,6 +2,7 @@
 
 from examined import JOBS, TABLE
 from presets.queues import QUEUES
+from sightings import sighting_of_the_dead
 from suite import needs_trigger, only, scenario, until
 from watched import DEAD, PROBE
 from wrapped import start_pooler
@@ -100,6 +101,7 @@ def unwrapped_worker_of_an_empty_queue(site):
 
 
 def lose_unwrapped_job(site):
+    site.admin.rows(sighting_of_the_dead(site.db.value("SELECT relnamespace::regnamespace::text FROM pg_class WHERE relname = 'ql3_watch_sightings'")))
     (job,) = site.add("lost")
     with site.connect(application_name=DEAD).connection.cursor() as cursor:
         cursor.execute(next(queue for queue in QUEUES if queue.kind == site.kind).fetch, {"id": job, "name": DEAD})

@@ -17,7 +17,7 @@ PASSWORD = "correct-horse-battery"
 PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
 ALIVE, DEAD = (f"{socket.gethostname()}:{pid}" for pid in (os.getpid(), 4194303))
 OWN_QUEUE = ("--kind", "job", "--view", "running", "--transition", "requeue")
-TABLES = """
+NAMED_TABLES = """
 CREATE TABLE jobs (id bigint PRIMARY KEY, worker text, attempt int DEFAULT 1, state text DEFAULT 'running',
                    taken_at timestamptz DEFAULT clock_timestamp(), requeues int DEFAULT 0);
 CREATE INDEX ON jobs (taken_at, id) WHERE state = 'running';
@@ -28,6 +28,9 @@ CREATE FUNCTION requeue(judged_id text, judged_run text, judged_lost_at timestam
 RETURNS boolean LANGUAGE sql AS $$
   UPDATE public.jobs SET state = 'queued', requeues = requeues + 1
    WHERE id = $1::bigint AND attempt = $2::int AND taken_at = $3 AND state = 'running' RETURNING true $$"""
+# DEAD was never seen alive, so only a column of its own makes its number a PID.
+HOST_AND_PID = "split_part(worker, ':', 1)::varchar AS host, nullif(split_part(worker, ':', 2), '')::int AS pid"
+TABLES = NAMED_TABLES.replace("worker AS worker_name", HOST_AND_PID)
 numbers = itertools.count()
 
 

@@ -220,6 +220,16 @@ class ProcessCase {
         worker_.pid));
   }
 
+  // A live worker may be named HOST:PORT, and no process has that number.
+  bool may_be_no_pid() const { return worker_.pid_is_from_name && !seen_anywhere(); }
+
+  ProbeAnswer doubtful_number() const {
+    return unverifiable_worker(fmt::format(
+        "process {} was never seen on {}, so the number in the worker's name may be a port: let "
+        "its connection carry the tag of ql3 run",
+        worker_.pid, worker_.host));
+  }
+
   Evidence without_candidate() const {
     if (pid_.hidden != PidFacts::Hidden::nothing) {
       const std::string what = pid_.hidden == PidFacts::Hidden::this_pid
@@ -231,6 +241,7 @@ class ProcessCase {
     for (const LiveProcess& process : pid_.processes) {
       if (age_is_doubtful(process)) return {Sign::none, doubtful_age()};
     }
+    if (stated_ && may_be_no_pid()) return {Sign::none, doubtful_number()};
     if (stated_) return {Sign::process_exit, dead()};
     if (std::optional<ProbeAnswer> doubt = doubt_about_absence()) {
       // A twin container's worker that is placed elsewhere is expected to be missing here.
@@ -258,12 +269,6 @@ class ProcessCase {
                       "has lost its process, use ql3 requeue --stop-worker",
                       worker_.pid, worker_.host));
     }
-    if (worker_.pid_is_from_name && !seen_anywhere()) {
-      return unverifiable_worker(fmt::format(
-          "process {} was never seen on {}, and the number in the worker's name may be a port: let "
-          "the connection carry the tag of ql3 run",
-          worker_.pid, worker_.host));
-    }
     if (needs_sighting() && !seen_anywhere()) {
       return unverifiable_worker(
           fmt::format("{}:{} is ambiguous and was never seen alive on {}: {}", worker_.host,
@@ -274,6 +279,7 @@ class ProcessCase {
           "the job is older than this container, and no supervisor is known from an earlier one: "
           "use ql3 requeue if that container is gone");
     }
+    if (may_be_no_pid()) return doubtful_number();
     return std::nullopt;
   }
 

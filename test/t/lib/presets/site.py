@@ -8,13 +8,14 @@ import sys
 
 import tap
 from program import ROOT
+from sightings import DEAD_PID, sighting_of_the_dead
 from staged_queue import StagedQueue, ask, selected, start_stage
 
 from presets.batches import BATCHES
 from presets.queues import GRAPHILE, QUEUES
 
 HOST = socket.gethostname()
-ALIVE, DEAD = os.getpid(), 4194303
+ALIVE, DEAD = os.getpid(), DEAD_PID
 TAG = "ql3:0123456789abcdef"
 PROBE = "process:" + ("" if os.readlink("/proc/self/ns/pid") == "pid:[4026531836]" else "container")
 DATA = f"{ROOT}/test/t/data/presets"
@@ -83,6 +84,7 @@ class Site(StagedQueue):
         return self.ql3("detach", self.queue.name, "--yes", *words, **options)
 
     def supervise(self, kind=None):
+        ask(self.admin, sighting_of_the_dead())
         return self.ql3("supervise", "--once", "--probe", f"{kind or self.queue.kind}={PROBE}", "--lease", "1min", "--probe-timeout", "20s",
                         user="supervisor", check=False)
 
