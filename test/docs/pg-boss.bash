@@ -44,5 +44,4 @@ no_job_is_active() {
 # protected_shop JOB...
 protected_shop() { shop "$@" && export QL3_DSN=$DATABASE_URL && ql3 setup --yes; }
 
-# The quick recovery of a container is promised only once the wrapper has found its connections to be direct.
-connection_is_checked() { eventually prints 'a lost host within' ql3 doctor; }
+worker_is_protected() { eventually prints 'protected; a killed container' ql3 doctor; }

@@ -11,9 +11,8 @@ import time
 from pathlib import Path
 
 import psycopg2
-from release import build_cli
 from rig import RENEWED, T, new_server, until
-from rows import ROWS, log_in_through_set_role, rotate_password, row
+from rows import log_in_through_set_role, rotate_password, row
 from tap import DEADLINE
 from wrapped import Session, dsn_of, send
 
@@ -206,7 +205,7 @@ def pause_with_lock_and_recovery_paused(rig):
 
 @row(14)
 def reset_under_a_long_time(rig, seconds):
-    victim = rig.open().cast(options=("--presume-dead", "10m"))
+    victim = rig.open().cast(options=("--presume-dead", "10m", "--presume-closed"))
     victim.route.refuse()
     victim.lose_sessions()
     rig.event()
@@ -217,7 +216,7 @@ def reset_under_a_long_time(rig, seconds):
 
 @row()
 def container_killed_under_a_long_time(rig):
-    rig.open().cast(options=("--presume-dead", "150s")).vanish()
+    rig.open().cast(options=("--presume-dead", "150s", "--presume-closed")).vanish()
     rig.event()
     rig.expect_rerun("closed")
     rig.check(time.monotonic() > rig.began + 15 and "closed for 15 s" in rig.supervisor.output(), "after a tenth of the time")
@@ -332,7 +331,7 @@ def warnings_of_doctor(rig):
 
 @row()
 def wrapper_keeps_an_old_password(rig):
-    victim = rig.open().cast(options=("--presume-dead", "12s"))
+    victim = rig.open().cast(options=("--presume-dead", "12s", "--presume-closed"))
     rig.check(not warnings_of_doctor(rig), "doctor does not warn at first")
     rotate_password(rig)
     rig.event()

@@ -19,6 +19,8 @@ from wrapped import PROGRAM, Logged, Session, dsn_of, send, start_pooler, stoppe
 from wrapped import until as wait_until
 
 T = 30
+# With the flag, each row also tests the rule that is harder to get right.
+PRESUME = ("--presume-dead", f"{T}s", "--presume-closed")
 TABLE = ("--running", "status = 'running'", "--requeue", "status = 'queued'")
 INCARNATIONS = "ql3_queue_jobs.ql3_jobs_incarnations"
 RENEWED = "renewed_at > started_at + interval '2 s'"
@@ -218,8 +220,10 @@ class Rig(QueueFixture):
 
     # Workers
 
-    def host(self, name, habit="polls", route=None, wrapper_route=None, program=PROGRAM, options=("--presume-dead", f"{T}s")):
+    def host(self, name, habit="polls", route=None, wrapper_route=None, program=PROGRAM, options=PRESUME):
         route = route or self.route()
+        if program != PROGRAM:  # earlier releases lack the flag, and always apply its rule
+            options = [each for each in options if each != "--presume-closed"]
         host = self.start(Host(self, name, habit, route, wrapper_route or route, program, options))
         self.cleanup.callback(lambda: send(host.cut, signal.SIGCONT))
         self.hosts.append(host)

@@ -1,5 +1,7 @@
 """The events of the matrix, each with its required result. The sleeps are the events' durations."""
 
+import functools
+import itertools
 import signal
 import socket
 import subprocess
@@ -9,7 +11,7 @@ from pathlib import Path
 
 from probe_server import make_certificate
 from release import build_cli
-from rig import INCARNATIONS, T, new_server, servers_lock, until
+from rig import INCARNATIONS, RENEWED, T, new_server, servers_lock, until
 from tap import DEADLINE
 from wrapped import PROGRAM, Logged, Session, send
 
@@ -34,6 +36,24 @@ def container_killed(rig):
     rig.open().cast().vanish()
     rig.event()
     rig.expect_rerun("closed")
+
+
+@row()
+def container_killed_without_presume_closed(rig):
+    rig.open().cast(options=("--presume-dead", f"{T}s"), sign=f"tag_seen AND {RENEWED}").vanish()
+    rig.event()
+    rig.expect_rerun("silent")
+
+
+@row(20)
+def reset_without_presume_closed(rig, seconds):
+    victim = rig.open().cast(options=("--presume-dead", "60s"), sign=f"tag_seen AND {RENEWED}")
+    victim.route.refuse()
+    victim.lose_sessions()
+    rig.event()
+    time.sleep(seconds)
+    victim.route.restore()
+    rig.expect_unharmed()
 
 
 @row()
@@ -516,6 +536,26 @@ def old_preset_and_upgrade(rig):
     rig.settle(rig.victim).vanish()
     rig.event()
     rig.expect_rerun("closed")
+
+
+def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
+    """1.11.1 has no --presume-closed, so both wrappers have only the options that they share."""
+    previous, options = build_cli("8c285613"), ("--presume-dead", f"{T}s")
+    rig.open(attacher=previous)
+    rig.peer_program = PROGRAM if victim_is_old else previous
+    victim = rig.cast(program=previous if victim_is_old else PROGRAM, options=options,
+                      sign="backend IS NOT NULL" if victim_is_old else f"tag_seen AND {RENEWED}")
+    if is_upgraded:
+        rig.ql3("attach", "--kind", "jobs", "--yes", QL3_DSN=rig.dsn(rig.own_route))
+        rig.await_return(victim)
+    victim.vanish()
+    rig.event()
+    rig.expect_rerun("closed" if victim_is_old else "silent")
+
+
+for victim_is_old, is_upgraded in itertools.product((True, False), repeat=2):
+    ROWS[f"{'old' if victim_is_old else 'new'}_wrapper_killed_{'after' if is_upgraded else 'before'}_the_upgrade"] = functools.partial(
+        killed_beside_the_previous_release, victim_is_old=victim_is_old, is_upgraded=is_upgraded)
 
 
 @row()

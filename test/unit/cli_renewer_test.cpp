@@ -171,6 +171,7 @@ TEST(RenewerRound, AMissingRowIsReplacedOnlyWithinTheLease) {
 TEST(RenewerRound, OnlyTheEndOfADirectAndLastingSessionIsASign) {
   const auto is_sign = [](Route route, bool has_proxy, bool has_lasting_session) {
     RenewerRig rig(30s);
+    rig.launch.presumes_closed = true;
     rig.registry.route = route;
     rig.registry.has_proxy = has_proxy;
     rig.registry.has_lasting_session = has_lasting_session;
@@ -181,6 +182,12 @@ TEST(RenewerRound, OnlyTheEndOfADirectAndLastingSessionIsASign) {
   EXPECT_FALSE(is_sign(Route::pooled, false, true));
   EXPECT_FALSE(is_sign(Route::direct, true, true));
   EXPECT_FALSE(is_sign(Route::direct, false, false));
+}
+
+TEST(RenewerRound, NoEndOfASessionIsASignWithoutPresumeClosed) {
+  RenewerRig rig(30s);
+  rig.run_rounds(3);
+  EXPECT_FALSE(rig.registry.last_terms.end_is_sign);
 }
 
 TEST(RenewerRound, ALostConnectionIsReportedOnce) {

@@ -31,7 +31,7 @@ class Host:
 
     habit: the worker "polls", "sleeps" between statements, or "locks" in an open transaction.
     route: "direct", "proxy" or "pooler".
-    patience: --presume-dead. Without it, `freezes` chooses between the lease and --no-freeze.
+    patience: --presume-dead, with --presume-closed. Without it, `freezes` chooses between the lease and --no-freeze.
     is_old: the wrapper is of release 1.3.0, and makes no test connections.
 
     Every third wrapper is of release 1.6.0, and has no quiet renewal.

@@ -7,7 +7,7 @@ from database import HOME
 from simulation import Host, case
 
 ALONE = ("--no-watcher",)
-STAY = 15
+STAY = 65
 
 
 class Wrapper(Host):
@@ -166,7 +166,7 @@ def clock_steps_back(world):
     assert world.wait(60, lambda: world.status(1) == "queued") < 5, "a due time that lies far ahead counts as past"
 
 
-@case(*ALONE, variants=(("vanish", 60), ("pause", 12)))
+@case(*ALONE, variants=(("vanish", 60), ("pause", 12), ("pause", 60)))
 def short_run_stays_for_a_near_presumption(world, loss, patience):
     victim = start(world, patience).take(1)
     world.wait(5)
@@ -180,7 +180,7 @@ def short_run_stays_for_a_near_presumption(world, loss, patience):
 
 @case(*ALONE, variants=(("lost host",), ("no job",), ("other witness",), ("live worker",)))
 def short_run_does_not_stay(world, why):
-    victim = start(world, 60)
+    victim = start(world, 120)
     if why != "no job":
         victim.take(1)
     if why == "other witness":

@@ -3,7 +3,6 @@
 #include <cstdlib>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -103,8 +102,9 @@ Run declare_wrapper(CLI::App& app) {
                "also requeue them once all its connections have been closed for a tenth of that "
                "time (at least 7 s)")
       ->needs(presume);
-  app.add_flag("--no-freeze", launch.no_freeze,
-               "only record exits: never freeze the worker, and never presume it dead")
+  app.add_flag(
+         "--no-freeze", launch.no_freeze,
+         "only record exits: never freeze the worker, and never presume it dead (the default)")
       ->excludes(presume);
   CLI::Option* const lease =
       add_duration(app, "--lease", launch.lease, std::chrono::seconds(1), std::chrono::hours(1),
@@ -141,8 +141,9 @@ Run declare_wrapper(CLI::App& app) {
   return [options, lease] {
     // Beside --no-freeze, --lease only sets how often the wrapper reports.
     if (lease->count() == 0) {
-      const bool was_given = std::exchange(options->launch.no_freeze, true);
-      options->launch.is_mode_unstated = !was_given && options->presume_after == Milliseconds(0);
+      wrapper::Launch& chosen = options->launch;
+      chosen.is_mode_unstated = !chosen.no_freeze && options->presume_after == Milliseconds(0);
+      chosen.no_freeze = true;
     }
     return wrap_worker(*options);
   };

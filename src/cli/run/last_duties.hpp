@@ -22,7 +22,7 @@ enum class Ending {
   crashed
 };
 
-// Returns within 15 s if the worker has finished, and otherwise within half a second. After a
+// Returns within 65 s if the worker has finished, and otherwise within half a second. After a
 // shutdown, it takes up to 5 s while a job of that worker awaits a check. A stop signal ends it at
 // once. The work may go on in the background, so the caller must exit without using `registry`
 // again.

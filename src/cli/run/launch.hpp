@@ -35,7 +35,7 @@ struct Launch {
   std::vector<std::string> schemas;  // empty: all trusted ones
   Milliseconds lease = std::chrono::seconds(30);
   bool no_freeze = false;
-  bool is_mode_unstated = false;
+  bool is_mode_unstated = false;              // no_freeze is only the default
   std::optional<Milliseconds> presume_after;  // --presume-dead, which implies no_freeze
   bool presumes_closed = false;               // --presume-closed
   bool trust_pooler = false;

@@ -99,7 +99,7 @@ def setup_is_repeated(site):
 def take_over(site, program):
     site.set_up()
     wrapper = site.stand_by()
-    watcher = site.start(program, "watch")
+    watcher = site.start(program, "watch", *["--take-over"] * (program == PROGRAM))
     until(lambda: not by_wrappers(site), "the takeover")
     watcher.terminate()
     watcher.wait(DEADLINE)
@@ -133,7 +133,7 @@ def takeover_during_a_recovery(site):
     site.stand_by()
     until(lambda: site.admin.value("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'ql3 recovery'"
                                    " AND datname = current_database() AND wait_event = 'PgSleep'"), "the wrapper's check")
-    site.start(PROGRAM, "watch")
+    site.start(PROGRAM, "watch", "--take-over")
     until(lambda: not site.db.value("SELECT count(*) FROM tasks WHERE status = 'running'"), "all requeues")
     requeues = history(site)
     site.same(sorted(job for job, _ in requeues), sorted(site.ids.values()), "each job is requeued once")
@@ -187,7 +187,7 @@ def static_file_alone(site):
               [("pause", "app"), ("resume", "app")], "both are in the audit log")
 
     site.environment["QL3_POSTGRES_BIN"] = programs
-    site.start(PROGRAM, "watch").expect("supervising as")
+    site.start(PROGRAM, "watch", "--take-over").expect("supervising as")
     site.ql3("pause", site.kind, "--reason", "for the same screens")
     site.hold("next", "lost").kill()
     until(lambda: site.json("status")["jobs"][0]["dead"], "the watcher's verdict")
@@ -300,9 +300,14 @@ def scheduled_command(site):
         return site.start(PROGRAM, "run", *options, "--", *command)
     for _ in range(2):
         run("true").wait(DEADLINE)
-    victim = site.hold("victim", "lost", options=options)
-    until(lambda: site.incarnation(victim, "backend"), "the wrapper to see its worker's session")
+    slow = site.work("slow", "--presume-dead", "10m", "--presume-closed")
+    until(lambda: site.incarnation(slow, "backend"), "the wrapper to see its worker's session")
     site.has(findings(site, "warn")["short_runs"]["text"], "a lost host may never be recovered", "doctor says what short runs cannot do")
+    slow.terminate()
+    slow.wait(DEADLINE)
+    victim = site.hold("victim", "lost", options=options)
+    until(lambda: site.incarnation(victim, "tag_seen"), "the wrapper to see its tag")
+    site.ok("short_runs" not in findings(site, "warn"), "a run can stay for the recommended time")
     victim.vanish()
 
     def run_as_witness(*command):
