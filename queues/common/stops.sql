@@ -265,6 +265,7 @@ DECLARE
 BEGIN
   RETURN (SELECT jsonb_build_object('worker', id, 'host', host, 'pid', pid, 'other_jobs', others[:100],
                                     'other_count', cardinality(others)) || ql3_home.other_jobs_fate()
+                 || jsonb_strip_nulls(jsonb_build_object('doubts_clean_exit', nullif(ql3_home.doubts_clean_exit(), false)))
             FROM ql3_home.incarnations WHERE id = worker);
 END $$;
 

@@ -47,6 +47,11 @@ CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs
  WHERE id = ANY (ql3_given.ids()::bigint[]) AND (locked_at IS NOT NULL OR attempts < max_attempts);
 
+CREATE VIEW ql3_inline.state AS
+SELECT CASE WHEN locked_at IS NOT NULL THEN 'running' WHEN attempts < max_attempts THEN 'waiting' ELSE 'failed' END
+  FROM ql3_queue.jobs
+ WHERE id = (SELECT given::bigint FROM unnest(ql3_given.ids()::text[]) AS given WHERE given ~ '^[0-9]{1,18}$');
+
 -- The library unlocks a job without an error, and moves its run_at to that moment. Every other way
 -- to a second attempt leaves an error. But remove_job(), and a new job with the same key, use up the attempts
 -- of a running job. Unlike a timeout, they clear its key and set updated_at.

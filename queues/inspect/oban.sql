@@ -32,6 +32,10 @@ CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs
  WHERE id = ANY (ql3_given.ids()::bigint[]) AND state NOT IN ('completed', 'discarded', 'cancelled');
 
+CREATE VIEW ql3_inline.state AS
+SELECT state::text FROM ql3_queue.jobs
+ WHERE id = (SELECT given::bigint FROM unnest(ql3_given.ids()::text[]) AS given WHERE given ~ '^[0-9]{1,18}$');
+
 -- Lifeline, whose limit is in the configuration, leaves no error and keeps scheduled_at. A snooze
 -- leaves no error either, but moves scheduled_at to the next attempt.
 CREATE VIEW ql3_inline.timeouts AS

@@ -57,6 +57,12 @@ SELECT id::text FROM ql3_queue.jobs
  WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])
    AND state <= 'active';
 
+CREATE VIEW ql3_inline.state AS
+SELECT CASE WHEN state < 'active' THEN 'waiting' ELSE state::text END FROM ql3_queue.jobs
+ WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue))
+   AND id = (SELECT given::uuid FROM unnest(ql3_given.ids()::text[]) AS given
+              WHERE given ~ '^[0-9a-fA-F]{8}(-?[0-9a-fA-F]{4}){6}$');
+
 -- A handler keeps running after its timeout. The retry keeps the failure as its output.
 CREATE VIEW ql3_inline.timeouts AS
 SELECT r.* FROM (SELECT NULL::integer AS expire_seconds, NULL::interval AS expire_in) AS in_other_releases,

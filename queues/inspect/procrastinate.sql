@@ -36,5 +36,9 @@ SELECT id::text,
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status IN ('todo', 'doing');
 
+CREATE VIEW ql3_inline.state AS
+SELECT CASE status WHEN 'todo' THEN 'waiting' WHEN 'doing' THEN 'running' ELSE status::text END FROM ql3_queue.jobs
+ WHERE id = (SELECT given::bigint FROM unnest(ql3_given.ids()::text[]) AS given WHERE given ~ '^[0-9]{1,18}$');
+
 CREATE VIEW ql3_inline.failed AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status = 'failed';

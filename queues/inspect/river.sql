@@ -26,6 +26,10 @@ SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) A
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND finalized_at IS NULL;
 
+CREATE VIEW ql3_inline.state AS
+SELECT state::text FROM ql3_queue.jobs
+ WHERE id = (SELECT given::bigint FROM unnest(ql3_given.ids()::text[]) AS given WHERE given ~ '^[0-9]{1,18}$');
+
 -- The rescuer's limit is in the client's configuration.
 CREATE VIEW ql3_inline.timeouts AS
 SELECT id::text, attempted_at, NULL::interval, (errors[cardinality(errors)] ->> 'at')::timestamptz

@@ -50,5 +50,12 @@ SELECT job_id::text FROM (
   UNION ALL SELECT job_id FROM ql3_queue.solid_queue_blocked_executions) AS executions
  WHERE job_id = ANY (ql3_given.ids()::bigint[]);
 
+CREATE VIEW ql3_inline.state AS
+SELECT CASE WHEN to_jsonb(j) ->> 'finished_at' IS NOT NULL THEN 'finished'
+            WHEN EXISTS (SELECT FROM ql3_queue.solid_queue_failed_executions WHERE job_id = j.id) THEN 'failed'
+            WHEN EXISTS (SELECT FROM ql3_queue.jobs WHERE job_id = j.id) THEN 'running' ELSE 'waiting' END
+  FROM ql3_queue.solid_queue_jobs AS j
+ WHERE id = (SELECT given::bigint FROM unnest(ql3_given.ids()::text[]) AS given WHERE given ~ '^[0-9]{1,18}$');
+
 CREATE VIEW ql3_inline.failed AS
 SELECT job_id::text FROM ql3_queue.solid_queue_failed_executions WHERE job_id = ANY (ql3_given.ids()::bigint[]);

@@ -128,6 +128,10 @@ BEGIN
   RETURN CASE WHEN FOUND THEN ARRAY[holder] ELSE ql3_home.job_takers(job_id) END;
 END $$;
 
+CREATE OR REPLACE FUNCTION ql3_home.doubts_clean_exit() RETURNS boolean LANGUAGE sql STABLE AS $$
+SELECT (SELECT * FROM ql3_home.takers_finish()) IS NULL
+$$;
+
 CREATE OR REPLACE FUNCTION ql3_home.stop_is_futile(job_id text, worker text) RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

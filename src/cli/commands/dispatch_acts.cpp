@@ -8,12 +8,15 @@
 #include <fmt/format.h>
 
 #include "cli/base/command.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/dispatches.hpp"
 #include "cli/base/exit_code.hpp"
 #include "cli/base/choice.hpp"
+#include "cli/oncall/halts.hpp"
 #include "client/dispatch.hpp"
 #include "client/input/typed_text.hpp"
 #include "cli/base/log.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli {
 
@@ -78,8 +81,7 @@ int acknowledge_conflict(const DispatchAct& of) {
     return done;
   }
   const Parameter parameters[] = {of.attempt, of.reason};
-  return act(of.database, "SELECT ql3.ql3_dispatch_acknowledge($1::uuid, $2::text)", parameters,
-             "acknowledged");
+  return act(of.database, oncall::acknowledge_statement, parameters, "acknowledged");
 }
 
 // What a confirmation by the method asserts, in the server's own words where it offers the method.
@@ -117,17 +119,29 @@ int halt(const DispatchAct& of) {
   if (only_said(of.consent.dry_run, "halt all new dispatches")) return done;
   const Parameter parameters[] = {of.reason};
   Connection connection(connection_to(of.database));
-  answer(
-      of.database,
-      connection.query("SELECT ql3.ql3_halt_dispatch($1::text)", parameters, act_limit).text(0, 0));
+  answer(of.database, connection.query(oncall::halt_statement, parameters, act_limit).text(0, 0));
   return done;
 }
 
+// The halt has ended by now, so an error here must not change the result.
+void report_other_halts(Connection& connection) {
+  try {
+    for (const oncall::Halt& halt : oncall::read_halts(connection))
+      log::warn("{}", printable(oncall::still_halted_text(halt)));
+  } catch (const StoreError& error) {
+    log::warn("cannot tell whether another halt is in force: {}", error.what());
+  }
+}
+
 int unhalt(const DispatchAct& of) {
-  if (!agreed(of.consent, fmt::format("end the halt {}", of.halt))) return done;
+  if (!agreed(of.consent, fmt::format("end the halt {}; {}", of.halt, oncall::unhalt_consequence)))
+    return done;
   const Parameter parameters[] = {of.halt, of.reason};
-  return act(of.database, "SELECT ql3.ql3_unhalt_dispatch($1::uuid, $2::text)", parameters,
-             "confirmed");
+  Connection connection(connection_to(of.database));
+  const Result result = connection.query(oncall::unhalt_statement, parameters, act_limit);
+  const int code = report_act(of.database, result.text(0, 0), "confirmed");
+  report_other_halts(connection);
+  return code;
 }
 
 std::shared_ptr<DispatchAct> declare_act(CLI::App& app) {

@@ -109,9 +109,7 @@ void list_found_attempt(std::FILE* stream, const FoundAttempt& attempt) {
 std::string release_found_attempt(Connection& connection, const std::string& uuid,
                                   const std::string& reason) {
   try {
-    return oncall::fetch(connection, "SELECT ql3.ql3_dispatch_release($1::uuid, $2::text)",
-                         {uuid, reason})
-        .at(0)[0];
+    return oncall::fetch(connection, oncall::release_statement, {uuid, reason}).at(0)[0];
   } catch (const StoreError& error) {
     if (error.sqlstate() != "55P03") throw;
     return "busy";

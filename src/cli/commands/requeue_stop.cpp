@@ -24,14 +24,12 @@ constexpr std::chrono::seconds stop_step_limit{30};
 
 bool confirm_stop(const oncall::Job& job, const oncall::StopReply& plan,
                   const StopOptions& options) {
-  fmt::print(stderr, "{}\n{}\n", printable(fmt::format("Job {} runs in {}.", job.id, plan.worker)),
-             oncall::other_jobs_text(plan));
+  fmt::print(stderr, "{}\n{}\n{}\n",
+             printable(fmt::format("Job {} runs in {}.", job.id, plan.worker)),
+             oncall::stopped_job_text(plan), oncall::other_jobs_text(plan));
   for (const std::string& id : plan.other_jobs) fmt::print(stderr, "  {}\n", printable(id));
   if (const auto unlisted = plan.other_count - std::ssize(plan.other_jobs); unlisted > 0) {
     fmt::print(stderr, "  and {} more\n", unlisted);
-  }
-  if (plan.others_fail) {
-    log::warn("with --on-death fail, job {} fails instead of running again", printable(job.id));
   }
   return agreed(options.consent,
                 fmt::format("send the worker SIGTERM, kill it after {}, and then requeue job {}",

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/crash_loops.hpp"
+#include "cli/oncall/halts.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/unmirrored.hpp"
 #include "cli/base/output.hpp"
@@ -126,12 +127,10 @@ const Query queries[] = {
      {"request", "item", "action", "attempt"}},
     {"halted",
      "DISPATCH IS HALTED",
-     "SELECT cause,"
-     " CASE WHEN halt IS NULL THEN '-' ELSE"
-     " EXTRACT(epoch FROM pg_catalog.statement_timestamp() - since)::bigint::text END,"
-     " coalesce(halt::text, '-'), reason FROM ql3.dispatch_halted"
-     " ORDER BY since DESC LIMIT 3",
-     {"cause", "for", "halt", "reason"},
+     std::string("SELECT cause, CASE WHEN halt IS NULL THEN '-' ELSE age::text END,"
+                 " coalesce(halt::text, '-'), coalesce(actor, '-'), reason FROM (") +
+         oncall::halts_query + ") AS halts",
+     {"cause", "for", "halt", "by", "reason"},
      next_of_halt},
     {"horizon",
      "holds back VACUUM for more than a minute",

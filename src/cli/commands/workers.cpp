@@ -61,10 +61,12 @@ oncall::WorkerList read_all_workers(const WorkersOptions& options) {
 int list_workers(const WorkersOptions& options) {
   const oncall::WorkerList list = read_all_workers(options);
   for (const std::string& gap : list.gaps) log::warn("{}", printable(gap));
+  for (const std::string& other : list.others) log::warn("{}", printable(other));
   if (options.database.json) {
     print_workers_json(list);
   } else if (list.workers.empty() && list.gaps.empty()) {
-    fmt::print("No worker has a running job.\n");
+    fmt::print("No worker has a running job{}.\n",
+               list.others.empty() ? "" : " of this role's queues");
   } else {
     for (const oncall::WorkerSummary& worker : list.workers) print_worker_text(worker);
   }

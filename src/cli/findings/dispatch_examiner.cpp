@@ -12,7 +12,7 @@ void DispatchExaminer::examine(Connection& control, bool covers_setup, Report& r
   const DispatchFacts facts = read_dispatch_facts(control);
   examine_dispatches(facts, report);
   if (!facts.is_in_use) return;
-  readiness_.refresh(control, facts.halt_reason.has_value());
+  readiness_.refresh(control, !facts.halts.empty());
   if (covers_setup) {
     std::ranges::copy(refusals_.get([&] { return examine_dispatch_refusals(control, readiness_); }),
                       std::back_inserter(report.findings));

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include "cli/oncall/dispatches.hpp"
+#include "cli/oncall/open_dispatches.hpp"
 #include "cli/oncall/overview.hpp"
 #include "client/database/replaced_library.hpp"
 #include "client/store_error.hpp"
-#include "core/dispatch_result.hpp"
 
 namespace ql3::cli::findings {
 
@@ -27,27 +27,9 @@ SELECT pg_catalog.min(attempt::text) AS first_attempt, pg_catalog.count(*) AS at
          AS last_claim,
        pg_catalog.to_char(pg_catalog.max(check_at) AT TIME ZONE 'UTC', '{utc_format}') AS due_by,
        {awaited} AS awaited_check
-  FROM (SELECT o.attempt, o.request_uid, o.item, o.action, o.standing, o.detail, o.claimed_at,
-               CASE WHEN o.conflict THEN 'conflict'
-                    WHEN o.detail LIKE '{interrupted}%{left_running}%' THEN 'left_running'
-                    WHEN o.writer_outcome = 'unknown' THEN 'unclear'
-                    WHEN o.state = 'claimed' AND {never_permitted} THEN 'abandoned'
-                    ELSE 'silent' END AS cause,
-               CASE WHEN o.writer_outcome = 'unknown' AND NOT o.conflict
-                    THEN {check_at} END AS check_at
-          FROM ql3.dispatches_open AS o
-         WHERE o.standing NOT IN ('claimed', 'in flight') OR o.writer_outcome = 'unknown'
-         {unsent}) AS undecided
+  FROM ({attempts}) AS undecided
  GROUP BY 4, 5, check_at > pg_catalog.statement_timestamp()
  ORDER BY standing, first_claim LIMIT {limit})sql";
-
-constexpr const char* check_time_of_open =
-    "(SELECT a.check_at FROM ql3.dispatch_attempts AS a WHERE a.attempt = o.attempt)";
-
-constexpr const char* unsent_attempts_branch = R"sql(UNION ALL
-SELECT a.attempt, a.request_uid, a.item, a.action, a.state, a.detail, a.claimed_at,
-       'unsent', a.check_at
-  FROM ql3.dispatch_attempts AS a WHERE a.state = 'not_sent' AND )sql";
 
 // Only the catalog is read, so an observer needs no privilege on the application's tables. A worker
 // also tags its connections to a separate control database, which has no such tables.
@@ -65,9 +47,6 @@ SELECT (SELECT pg_catalog.min(t.oid::regclass::text) FROM tables AS t
          SELECT FROM pg_catalog.pg_stat_activity
           WHERE datname = pg_catalog.current_database() AND application_name LIKE 'ql3:%'
             AND pid <> pg_catalog.pg_backend_pid()))sql";
-
-constexpr const char* never_permitted_condition =
-    "(SELECT a.never_permitted FROM ql3.dispatch_attempts AS a WHERE a.attempt = o.attempt)";
 
 constexpr const char* unpermitted_successes_query = R"sql(
 SELECT pg_catalog.min(attempt::text) AS first_attempt, pg_catalog.count(*) AS attempts,
@@ -98,23 +77,16 @@ std::vector<oncall::Row> fetch_dispatch_groups(Connection& control, const std::s
 
 DispatchFacts read_dispatch_facts(Connection& control) {
   using oncall::fetch;
-  const oncall::Row access =
-      fetch(control,
-            "SELECT ql3.may_see('dispatch') AND"
-            " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT'),"
-            " pg_catalog.quote_literal(pg_catalog.quote_ident(current_user))")
-          .at(0);
   DispatchFacts facts;
-  facts.is_visible = access.flag(0);
-  facts.role = access[1];
-  if (!facts.is_visible) return facts;
-
-  for (const oncall::Row& halt : fetch(control,
-                                       "SELECT reason, halt FROM ql3.dispatch_halted"
-                                       " ORDER BY halt IS NULL, since DESC LIMIT 1")) {
-    facts.halt_reason = halt[0];
-    facts.is_halted_by_operator = halt.has(1);
+  facts.is_visible = oncall::sees_dispatches(control);
+  if (!facts.is_visible) {
+    const char* const role =
+        "SELECT pg_catalog.quote_literal(pg_catalog.quote_ident(current_user))";
+    facts.role = fetch(control, role).at(0)[0];
+    return facts;
   }
+
+  facts.halts = oncall::read_halts(control);
   const oncall::Row usage =
       fetch(control, "SELECT in_use, unpermitted_successes FROM ql3.dispatch_usage").at(0);
   facts.is_in_use = usage.flag(0);
@@ -127,10 +99,7 @@ DispatchFacts read_dispatch_facts(Connection& control) {
   const std::string groups = fmt::format(
       dispatch_groups_query, fmt::arg("awaited", oncall::if_ahead("pg_catalog.max(check_at)")),
       fmt::arg("utc_format", oncall::exact_utc_format), fmt::arg("limit", dispatch_groups_max + 1),
-      fmt::arg("interrupted", interrupted_mark), fmt::arg("left_running", left_running_mark),
-      fmt::arg("never_permitted", never_permitted_condition),
-      fmt::arg("check_at", check_time_of_open),
-      fmt::arg("unsent", std::string(unsent_attempts_branch) + oncall::release_candidates));
+      fmt::arg("attempts", oncall::undecided_attempts_query()));
   for (const oncall::Row& row : fetch_dispatch_groups(control, groups)) {
     facts.undecided.push_back({.group = dispatch_group_in(row),
                                .cause = row.text("cause"),

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/oncall/halts.hpp"
 #include "client/connection.hpp"
 
 namespace ql3::cli::findings {
@@ -35,8 +35,7 @@ struct DispatchFacts {
   bool is_visible = false;  // otherwise only the role is known
   std::string role;         // of this session, as an SQL literal
   bool is_in_use = false;
-  std::optional<std::string> halt_reason;
-  bool is_halted_by_operator = false;
+  std::vector<oncall::Halt> halts;
   std::string job_table;            // a table that looks like one
   bool has_wrapped_worker = false;  // in a database that has tables of an application
   std::vector<UndecidedDispatches> undecided;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/oncall/open_dispatches.hpp"
 #include "cli/queue_db/registration.hpp"
 #include "cli/oncall/given_up.hpp"
 #include "cli/oncall/overview.hpp"
@@ -44,7 +45,8 @@ struct Finding {
   std::string advice = {};   // from its source
   std::string reason_code = {};
   oncall::Seconds check_age = {};
-  oncall::Seconds silent_for = {};  // since the last renewal of the jobs' wrappers
+  oncall::Seconds silent_for = {};      // since the last renewal of the jobs' wrappers
+  oncall::AttemptFilter attempts = {};  // selects the dispatches
   std::vector<oncall::GivenUpJob> given_up = {};
   std::vector<oncall::PostponedJob> postponed = {};
 
@@ -83,6 +85,8 @@ struct Report {
   std::vector<Finding> attention() const;
   // The other findings that ql3 status shows.
   std::vector<Finding> warnings() const;
+  // The kinds whose jobs this login cannot see.
+  std::vector<std::string> unread_kinds() const;
   // "3 items need attention", or else what was checked.
   std::string headline() const;
 };

@@ -29,6 +29,27 @@ void add_release_facts(Connection& connection, std::vector<Attempt>& attempts) {
 
 }  // namespace
 
+bool sees_dispatches(Connection& connection) {
+  return fetch(connection,
+               "SELECT ql3.may_see('dispatch') AND"
+               " pg_catalog.has_table_privilege('ql3.dispatches_open', 'SELECT')")
+      .at(0)
+      .flag(0);
+}
+
+// No view shows for which kinds a role is an operator. No attempt has the nil UUID, so this call
+// changes nothing, and the handler keeps a refusal out of the server's log.
+bool operates_dispatches(Connection& connection) {
+  const std::string trial = R"sql(
+DO $$ BEGIN
+  PERFORM ql3.ql3_dispatch_override('00000000-0000-0000-0000-000000000000', 'claimed', 'unknown', 'a trial');
+  PERFORM pg_catalog.set_config('ql3_trial.operates', 'on', true);
+EXCEPTION WHEN insufficient_privilege THEN NULL;
+END $$;
+SELECT coalesce(pg_catalog.current_setting('ql3_trial.operates', true) = 'on', false))sql";
+  return connection.query_script(trial, statement_limit).boolean(0, 0);
+}
+
 bool sees_check_times(Connection& connection) {
   return fetch(connection,
                "SELECT pg_catalog.has_table_privilege('ql3.dispatch_attempts', 'SELECT')")

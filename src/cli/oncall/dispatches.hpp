@@ -38,6 +38,10 @@ struct Attempt {
 // `search` is an attempt's UUID or a request uid.
 std::vector<Attempt> find_attempts(Connection& connection, const std::string& search);
 
+// Whether this login can read ql3.dispatches_open and ql3.dispatch_halted.
+bool sees_dispatches(Connection& connection);
+// Whether it can halt dispatch, and decide attempts. REQUIRES: a server that accepts writes.
+bool operates_dispatches(Connection& connection);
 // Whether this login can read ql3.dispatch_attempts.
 bool sees_check_times(Connection& connection);
 
@@ -60,6 +64,12 @@ std::vector<Suggestion> suggestions_for(const Attempt& attempt);
 
 // For to_char() of a time in UTC.
 inline constexpr const char* exact_utc_format = R"(YYYY-MM-DD"T"HH24:MI:SS.US"Z")";
+
+// These take an attempt and a reason.
+inline constexpr const char* release_statement =
+    "SELECT ql3.ql3_dispatch_release($1::uuid, $2::text)";
+inline constexpr const char* acknowledge_statement =
+    "SELECT ql3.ql3_dispatch_acknowledge($1::uuid, $2::text)";
 
 // Takes the parameters of ql3_dispatch_override, but also accepts a standing as the expected state.
 inline constexpr const char* override_statement =

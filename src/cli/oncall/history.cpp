@@ -133,6 +133,10 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
       return start + ", because ql3 gave it up. " + retry;
     if (!store.can_read_logs())
       return start + ". This role cannot read the history, which shows whether it was requeued.";
+    QueueFacts* const facts = queue_facts();
+    const std::string state = facts != nullptr ? facts->state_in_queue(store.kind(), id) : "";
+    if (!state.empty())
+      return fmt::format("{}, and ql3 has no record of a requeue. It is {}.", start, state);
     return start +
            ", and ql3 has no record of a requeue. It is waiting or has ended, or no job has this "
            "id.";

@@ -30,6 +30,10 @@ bool is_on_host(const WorkerLabel& worker, const std::string& typed) {
          (worker.name == typed && typed != unrecorded_worker);
 }
 
+bool JobFilter::selects(const WorkerLabel& worker) const {
+  return (!host || is_on_host(worker, *host)) && !(only_unrecorded && worker.is_recorded());
+}
+
 void guard_missing_child(Job& job) {
   if (job.worker.facts.incarnation_state != "child_missing") return;
   if (job.state == "unknown" || job.state == "parked") job.needs_force = job.has_live_holder = true;
@@ -73,8 +77,8 @@ std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
                            const JobFilter& filter) {
   // Only the client parses worker names, so with a host it also does the paging.
   Parameter max_rows;
-  if (filter.limit && !filter.host) max_rows = std::to_string(*filter.limit);
-  std::size_t to_skip = filter.host ? filter.offset : 0;
+  if (filter.limit && !filter.selects_workers()) max_rows = std::to_string(*filter.limit);
+  std::size_t to_skip = filter.selects_workers() ? filter.offset : 0;
   const std::string host = normalized_host(filter.host.value_or(""));
   Parameter search = filter.search;
   // Every spelling of a host name has its first label, which lets the server drop most jobs.
@@ -95,7 +99,7 @@ std::vector<Job> read_jobs(Connection& connection, const std::string& kind,
   for (const Row& row : rows) {
     const auto [worker, is_new] = workers.try_emplace(row.text("worker"));
     if (is_new) worker->second = label_worker(worker->first);
-    if (filter.host && !is_on_host(worker->second, *filter.host)) continue;
+    if (!filter.selects(worker->second)) continue;
     if (to_skip > 0) {
       --to_skip;
       continue;

@@ -70,6 +70,10 @@ struct JobFilter {
   std::size_t offset = 0;
   std::optional<std::size_t> limit = {};
   bool with_details = true;
+  bool only_unrecorded = false;  // the jobs that have no recorded worker
+
+  bool selects_workers() const { return host || only_unrecorded; }
+  bool selects(const WorkerLabel& worker) const;
 };
 
 // From the extension. Commands and screens use JobStore.
@@ -88,6 +92,8 @@ std::vector<Suggestion> suggestions_for(const Job& job);
 // Nothing unless the job is alive under ql3 run.
 std::optional<Suggestion> stop_suggestion(const Job& job);
 Suggestion resume_suggestion(const std::string& kind);
+
+inline constexpr const char* last_attempt_text = "it has no attempt left, and would fail";
 
 // Why an action with this result changed nothing; empty if it succeeded.
 std::string rejection_text(std::string_view result);

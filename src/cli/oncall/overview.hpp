@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "cli/oncall/halts.hpp"
 #include "cli/oncall/inspect/waiting.hpp"
 #include "cli/oncall/jobs.hpp"
 
@@ -64,6 +65,7 @@ struct Overview {
   bool is_partial = false;  // not every job or dispatch was read
   bool sees_dispatches = false;
   bool is_dispatch_only = false;  // dispatches are recorded, and no queue is seen
+  std::vector<Halt> halts;
   std::vector<std::string> notes;
 
   // Notes whether the kind's counts are capped, and whether some of its workers lack a wrapper.

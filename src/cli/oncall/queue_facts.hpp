@@ -58,6 +58,9 @@ class QueueFacts {
   // Those of the running jobs that are known to have no attempt left.
   std::set<std::string> in_last_attempt(const std::string& kind, std::span<const std::string> ids);
 
+  // As the queue's table has it, such as "waiting". Empty if it has no such row, or cannot be read.
+  std::string state_in_queue(const std::string& kind, const std::string& id);
+
   // Whether ql3 failed the job at its latest death, instead of requeueing it.
   bool was_failed(const std::string& kind, const std::string& id);
 

@@ -23,6 +23,7 @@ struct StopReply {
   std::int64_t other_count = 0;
   bool others_fail = false;          // --on-death fail, or a table without --requeue
   bool others_lose_attempt = false;  // ql3 does not know how the table counts attempts
+  bool doubts_clean_exit = false;    // a table whose workers were not seen to finish a job yet
   bool is_stoppable = true;          // its wrapper takes requests
   // After a check: the workers that a requeue without this stop would fence, and so stop too.
   std::vector<StopReply> fenced = {};
@@ -53,6 +54,8 @@ class WorkerStop {
 
 // What a result means, for any but "eligible" and "requeued".
 std::string stop_result_text(const std::string& result);
+// What the stop does to the job that it names, in a sentence or two.
+std::string stopped_job_text(const StopReply& reply);
 // What the stop does to the worker's other jobs, as a sentence.
 std::string other_jobs_text(const StopReply& reply);
 // What a requeue does to the workers that may still run this job, with one paragraph for each.

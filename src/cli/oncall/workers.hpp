@@ -17,8 +17,9 @@ struct WorkerSummary {
 };
 
 struct WorkerList {
-  std::vector<WorkerSummary> workers;  // those that need attention first, then by oldest job
-  std::vector<std::string> gaps;       // why the list is incomplete
+  std::vector<WorkerSummary> workers;    // those that need attention first, then by oldest job
+  std::vector<std::string> gaps;         // why the list is incomplete
+  std::vector<std::string> others = {};  // the queues of other roles, beside this role's own
 };
 
 inline constexpr std::size_t jobs_read_for_workers = 500;

@@ -34,7 +34,7 @@ std::string views_of_table(const Queue& queue) {
        {"own_worker", declared.own_worker.empty()
                           ? "NULL::text, NULL::timestamptz, NULL::timestamptz"
                           : declared.own_worker},
-       {"is_failed", declared.failed},
+       {"is_failed", declared.failed.empty() ? "false" : declared.failed},
        {"deletes_finished", declared.deletes_finished ? "true" : "false"}});
 }
 

@@ -119,6 +119,24 @@ std::vector<std::string> JobStores::kinds() {
   return {names.begin(), names.end()};
 }
 
+std::vector<std::string> JobStores::hidden_queues() {
+  std::vector<std::string> texts;
+  oncall::QueueFacts* const facts = oncall::queue_facts();
+  if (facts == nullptr || !outage_.empty()) return texts;
+  facts->read([&](inspect::QueueReader& reader) {
+    if (watch::query_pinned(reader.connection(), other_roles_sources_query).rows() == 0) return;
+    const std::vector<std::string> seen = kinds();
+    for (const presets::Queue& queue : reader.queues()) {
+      const std::string& kind = queue.settings.kind;
+      if (queue.installed_revision == 0 || std::ranges::count(seen, kind) > 0) continue;
+      texts.push_back(fmt::format(
+          R"(This login cannot read queue {}: connect as role "{}", or as a member of it)", kind,
+          queue.last_owner()));
+    }
+  });
+  return texts;
+}
+
 oncall::WorkerList JobStores::read_workers(const Parameter& kind) {
   if (kind) of(*kind);  // rejects an unknown one
   oncall::Overview overview;
@@ -128,7 +146,12 @@ oncall::WorkerList JobStores::read_workers(const Parameter& kind) {
     if (store.kind() == kind.value_or(store.kind()))
       overview.kinds[store.kind()] = store.count(oncall::jobs_read_for_workers, true);
   }
-  return oncall::list_workers(std::move(overview), control_);
+  const bool sees_no_queue = overview.kinds.empty();
+  oncall::WorkerList list = oncall::list_workers(std::move(overview), control_);
+  if (kind) return list;
+  // Where each owner checks its own queues, those of the others are no failure.
+  std::ranges::move(hidden_queues(), std::back_inserter(sees_no_queue ? list.gaps : list.others));
+  return list;
 }
 
 }  // namespace ql3::cli::stores

@@ -33,6 +33,8 @@ class JobStores {
   // The control database as one store, and then the shared ones.
   std::vector<oncall::JobStore*> all();
   std::vector<std::string> kinds();
+  // A sentence for each queue that is set up, but that only another role can read.
+  std::vector<std::string> hidden_queues();
   oncall::WorkerList read_workers(const Parameter& kind);
 
  private:

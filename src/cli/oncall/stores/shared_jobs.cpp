@@ -98,7 +98,7 @@ class CheckReader {
 
 bool passes_filter(const oncall::Job& job, const oncall::JobFilter& filter) {
   if (filter.state && job.state != *filter.state) return false;
-  if (filter.host && !oncall::is_on_host(job.worker, *filter.host)) return false;
+  if (!filter.selects(job.worker)) return false;
   const std::string search = filter.search.value_or("");
   const auto has_search = [&](const std::string& text) {
     return input::contains_in_any_case(text, search);
@@ -213,7 +213,7 @@ std::vector<oncall::Job> SharedStore::scan(const oncall::JobFilter& filter,
 
 std::vector<oncall::Job> SharedStore::read_jobs(const oncall::JobFilter& filter) {
   if (filter.id) return look_up(*filter.id);
-  if (filter.limit && !filter.state && !filter.search && !filter.host) {
+  if (filter.limit && !filter.state && !filter.search && !filter.selects_workers()) {
     return read_attempts(attempts_query(fmt::format(
         "true ORDER BY s.lost_at, s.id LIMIT {} OFFSET {}", *filter.limit, filter.offset)));
   }

@@ -32,3 +32,18 @@ SELECT (@id:job@)::text AS id, ql3_due AS due FROM job;
 -- Takes the place of the view `failed` for a preset that declares its failed state.
 CREATE VIEW ql3_inline.failed_rows AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND (@is_failed@);
+
+-- Only a key of one column is looked up, because no index has the ID of any other. Without --waiting, the
+-- columns of --running tell the reader more than ql3 knows.
+CREATE VIEW ql3_inline.state AS
+SELECT job.state
+  FROM (SELECT id, ARRAY[id] AS keys FROM unnest(ql3_given.ids()::text[]) AS id
+         WHERE id ~ CASE pg_typeof(NULL::ql3_queue.id_type)::text WHEN 'bigint' THEN '^-?[0-9]{1,18}$'
+                         WHEN 'uuid' THEN '^[0-9a-fA-F]{8}(-?[0-9a-fA-F]{4}){6}$' ELSE '' END OFFSET 0) AS a,
+       LATERAL (SELECT CASE WHEN @running:j@ THEN 'running' WHEN @is_waiting@ THEN 'waiting'
+                            WHEN @is_failed@ THEN 'failed'
+                            ELSE concat_ws(': ', 'not running', (
+                              SELECT string_agg(ql3_name || ' is ' || coalesce(ql3_value, 'NULL'), ', ')
+                                FROM jsonb_each_text(to_jsonb(j.*)) AS ql3_columns (ql3_name, ql3_value)
+                               WHERE ql3_name = ANY (@lock_columns@::text[]))) END
+                  FROM ql3_queue.jobs AS j WHERE @matches:j@ OFFSET 0) AS job (state);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/findings/examiner.hpp"
+#include "cli/oncall/halts.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
@@ -28,9 +29,6 @@ constexpr const char* moment_statement =
 constexpr const char* counts_statement =
     "SELECT pg_catalog.to_json(b) FROM (SELECT kind, state, targets, more, paused"
     " FROM ql3.backlog WHERE targets > 0 ORDER BY kind, state LIMIT 50) AS b";
-
-constexpr const char* halted_statement =
-    "SELECT cause || ': ' || reason FROM ql3.dispatch_halted ORDER BY since DESC LIMIT 3";
 
 // Each view up to a limit: what is not read is counted in ql3.backlog.
 constexpr const char* rows_statement =
@@ -110,7 +108,8 @@ void add_control_rows(Connection& connection, TopSnapshot& seen) {
   for (const oncall::Row& row : fetch(counts_statement)) {
     seen.backlog.push_back(nlohmann::ordered_json::parse(row[0]));
   }
-  for (const oncall::Row& row : fetch(halted_statement)) seen.halted.push_back(row[0]);
+  for (const oncall::Row& row : fetch(oncall::halts_query))
+    seen.halted.push_back(row.text("cause") + ": " + row.text("reason"));
   std::map<std::string, int> read;
   for (const oncall::Row& row : fetch(rows_statement, {std::to_string(rows_max)})) {
     seen.rows.push_back({row[0], row[1], row[2], row[3], row.age(4), row.number(5), row.age(6),

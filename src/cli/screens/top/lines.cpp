@@ -134,8 +134,11 @@ std::vector<TopLine> TopModel::head(int width) const {
     if (problem.remedy && !std::exchange(has_remedy, true))
       say(problem.title + ": ql3 status shows how to requeue them", TopLine::Look::alarm);
   }
-  for (const std::string& each : snapshot_.halted)
-    say("DISPATCH IS HALTED: " + each, TopLine::Look::alarm);
+  constexpr std::size_t halts_shown = 3;
+  for (std::size_t at = 0; at < std::min(snapshot_.halted.size(), halts_shown); ++at)
+    say("DISPATCH IS HALTED: " + snapshot_.halted[at], TopLine::Look::alarm);
+  if (snapshot_.halted.size() > halts_shown)
+    say("ql3 status lists the other halts", TopLine::Look::alarm);
   if (mode_ == Mode::confirm) say("This changes " + place_in_use(), TopLine::Look::alarm);
   if (!lost_.empty()) {
     say(fmt::format("DATABASE LOST, showing data from {}: {}", snapshot_.at, lost_),
