@@ -28,8 +28,8 @@ def scrape(log):
 
 
 class Incident(Fleet):
-    def __init__(self, name):
-        super().__init__(name, "fsync=on")
+    def __init__(self, name, *settings):
+        super().__init__(name, "fsync=on", *settings)
         self.ask("""
             SELECT ql3.ql3_detach_source('job');
             CREATE ROLE oncall LOGIN; CREATE ROLE watcher LOGIN; CREATE ROLE team LOGIN;

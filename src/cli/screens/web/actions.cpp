@@ -1,13 +1,19 @@
-// Confirming and performing an operator's action.
+// Confirming and performing an operator's action on jobs, or on a kind.
+#include <set>
+
+#include <fmt/format.h>
+
+#include "cli/oncall/queue_facts.hpp"
 #include "cli/routing/request.hpp"
 #include "cli/screens/web/values.hpp"
+#include "client/claim_token.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::web {
 
 namespace {
 
-enum class ActionScope { jobs, attempt, kind, dispatching };
+enum class ActionScope { jobs, kind };
 
 struct WebAction {
   std::string_view name;
@@ -16,25 +22,17 @@ struct WebAction {
   const char* consequence;
 };
 
-constexpr const char* override_consequence =
-    "Check the external system first. This only records the outcome: nothing is sent again.";
-
 constexpr WebAction web_actions[] = {
     {"requeue", ActionScope::jobs, "Requeue",
-     "Make sure that the worker has stopped. If it is still running, the job will run twice."},
+     "Make sure that the worker has stopped. If it is still running, the job will run twice. A job "
+     "in its last attempt fails instead."},
     {"release", ActionScope::jobs, "Check again",
      "Ends parking or a retry delay. ql3 requeues the job only if its worker is dead."},
     {"park", ActionScope::jobs, "Park", "ql3 skips a parked job, even if its worker dies."},
-    {"succeeded", ActionScope::attempt, "Record as succeeded", override_consequence},
-    {"failed", ActionScope::attempt, "Record as failed", override_consequence},
-    {"not_sent", ActionScope::attempt, "Record as not sent", override_consequence},
-    {"unknown", ActionScope::attempt, "Record as unknown", override_consequence},
     {"pause", ActionScope::kind, "Pause recovery",
      "No job of this kind is requeued until you resume."},
     {"resume", ActionScope::kind, "Resume recovery",
-     "ql3 requeues the jobs of dead workers again."},
-    {"halt", ActionScope::dispatching, "Halt dispatch",
-     "No new action is permitted until you run ql3 unhalt-dispatch."}};
+     "ql3 requeues the jobs of dead workers again."}};
 
 const WebAction& requested_action(const Fields& fields) {
   for (const WebAction& action : web_actions) {
@@ -47,43 +45,16 @@ std::vector<oncall::Job> selected_jobs(const Fields& fields) {
   std::vector<oncall::Job> jobs;
   for (const std::string& each : fields.all("job"))
     jobs.push_back(parse_selection(fields.require("kind"), each));
-  if (jobs.empty() || jobs.size() > jobs_per_page)
+  if (jobs.empty() || jobs.size() > rows_per_page)
     throw HttpError(400, "Select between 1 and 100 jobs.");
   return jobs;
 }
 
-// The current state of what an action other than on jobs applies to.
-Values action_subject(const Visit& visit, const WebAction& action) {
-  if (action.scope != ActionScope::attempt) {
-    return {{"link", "./"},
-            {"name",
-             action.scope == ActionScope::kind ? visit.fields.require("kind") : "All dispatches"}};
-  }
-  const auto attempts = oncall::find_attempts(visit.connection, visit.fields.require("attempt"));
-  if (attempts.empty()) throw HttpError(404, "This dispatch attempt is not stored.");
-  return values_of(attempts.front());
-}
-
-std::string act_on_subject(const Visit& visit, const WebAction& action) {
-  const Fields& fields = visit.fields;
-  const auto run = [&](const char* statement, std::vector<Parameter> parameters) {
-    parameters.emplace_back(fields.require("reason"));
-    return oncall::fetch(visit.connection, statement, parameters).at(0)[0];
-  };
-  if (action.scope == ActionScope::kind) {
-    const bool has_changed = visit.stores.of(fields.require("kind"))
-                                 .set_paused(action.name == "pause", fields.require("reason"));
-    return has_changed ? std::string(action.name) + "d" : "unchanged";
-  }
-  if (action.name == "halt") {
-    // A form that is submitted twice must not leave two halts to end.
-    return run(
-        "SELECT CASE WHEN EXISTS (SELECT FROM ql3.dispatch_halted WHERE reason = $1::text)"
-        " THEN 'unchanged' ELSE 'halted as ' || ql3.ql3_halt_dispatch($1::text)::text END",
-        {});
-  }
-  return run(oncall::override_statement,
-             {fields.require("attempt"), fields.require("state"), std::string(action.name)});
+std::vector<std::string> ids_of(const std::vector<oncall::Job>& jobs) {
+  std::vector<std::string> ids;
+  ids.reserve(jobs.size());
+  for (const oncall::Job& job : jobs) ids.push_back(job.id);
+  return ids;
 }
 
 class ActionReport {
@@ -173,11 +144,7 @@ std::vector<oncall::Requeue> act_on_jobs(oncall::JobStore& store, const Fields& 
 
 Page perform_on_jobs(const Visit& visit, const WebAction& action) {
   const std::string kind = visit.fields.require("kind");
-  const std::vector<oncall::Job> jobs = selected_jobs(visit.fields);
-  std::vector<std::string> ids;
-  ids.reserve(jobs.size());
-  for (const oncall::Job& job : jobs) ids.push_back(job.id);
-  watch::WatcherRequest(visit.connection, kind, ids).wait();
+  watch::WatcherRequest(visit.connection, kind, ids_of(selected_jobs(visit.fields))).wait();
 
   oncall::JobStore& store = visit.stores.of(kind);
   const std::vector<oncall::Requeue> results = act_on_jobs(store, visit.fields, action);
@@ -202,54 +169,82 @@ Page perform_on_jobs(const Visit& visit, const WebAction& action) {
   return report.page();
 }
 
-}  // namespace
+Values kind_item(const Visit& visit) {
+  return {{"link", "./"}, {"name", visit.fields.require("kind")}};
+}
 
-Page confirm_action(const Visit& visit) {
-  ValueList hidden;
-  for (const char* const name : {"action", "kind", "job", "attempt", "state"}) {
-    for (const std::string& value : visit.fields.all(name))
-      hidden.emplace_back(Values{{"name", name}, {"value", value}});
+Page perform_on_kind(const Visit& visit, const WebAction& action) {
+  const std::string kind = visit.fields.require("kind");
+  const bool has_changed =
+      visit.stores.of(kind).set_paused(action.name == "pause", visit.fields.require("reason"));
+  const std::string result = has_changed ? std::string(action.name) + "d" : "unchanged";
+  ActionReport report;
+  if (watch::WatcherRequest(visit.connection, kind).wait()) {
+    report.add(kind_item(visit), result, oncall::rejection_text(result));
+  } else {
+    report.add_unconfirmed(kind_item(visit));
   }
-  if (visit.fields.require("action") == "stop") return confirm_stop(visit, hidden);
-  const WebAction& action = requested_action(visit.fields);
+  return report.page();
+}
+
+Page confirm_on_jobs(const Visit& visit, const WebAction& action) {
+  const std::string kind = visit.fields.require("kind");
+  const std::vector<oncall::Job> selected = selected_jobs(visit.fields);
+  const bool requeues = action.name == "requeue";
+  const std::set<std::string> last =
+      requeues ? oncall::queue_facts()->in_last_attempt(kind, ids_of(selected))
+               : std::set<std::string>();
   ValueList items;
   bool offers_force = false;
-  if (action.scope == ActionScope::jobs) {
-    for (const oncall::Job& shown : selected_jobs(visit.fields)) {
-      const auto job = visit.stores.of(shown.kind).find(shown.id);
-      Values item = job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
-      const bool stale = !job || job->attempt != shown.attempt;
-      item.emplace("stale", stale);
-      items.emplace_back(item);
-      offers_force |= action.name == "requeue" && !stale && job->needs_force;
-    }
-  } else {
-    items.emplace_back(action_subject(visit, action));
+  for (const oncall::Job& shown : selected) {
+    const auto job = visit.stores.of(kind).find(shown.id);
+    Values item = job ? values_of(*job) : values_of_unlisted(kind, shown.id);
+    const bool stale = !job || job->attempt != shown.attempt;
+    item.emplace("stale", stale);
+    if (!stale && last.contains(shown.id))
+      item.emplace("warning", fmt::format("Job {}: {}.", shown.id, oncall::last_attempt_text));
+    items.emplace_back(item);
+    offers_force |= requeues && !stale && job->needs_force;
   }
   return {"confirm",
           action.title,
-          {{"consequence", action.consequence},
-           {"items", items},
-           {"hidden", hidden},
-           {"offers_force", offers_force}}};
+          {{"consequence", action.consequence}, {"items", items}, {"offers_force", offers_force}}};
+}
+
+Page confirmation(const Visit& visit) {
+  const std::string name = visit.fields.require("action");
+  if (name == "stop") return confirm_stop(visit);
+  if (is_dispatch_action(name)) return confirm_dispatch_action(visit);
+  const WebAction& action = requested_action(visit.fields);
+  if (action.scope == ActionScope::jobs) return confirm_on_jobs(visit, action);
+  return {"confirm",
+          action.title,
+          {{"consequence", action.consequence}, {"items", ValueList{kind_item(visit)}}}};
+}
+
+}  // namespace
+
+Page confirm_action(const Visit& visit) {
+  ValueList hidden = {Values{{"name", "form"}, {"value", random_hex(16)}}};
+  for (const char* const name : {"action", "kind", "job", "attempt", "state", "halt"}) {
+    for (const std::string& value : visit.fields.all(name))
+      hidden.emplace_back(Values{{"name", name}, {"value", value}});
+  }
+  Page page = confirmation(visit);
+  page.values.emplace("hidden", hidden);
+  return page;
 }
 
 Page perform_action(const Visit& visit) {
   if (visit.fields.require("reason").find_first_not_of(" \t\r\n") == std::string::npos) {
     throw HttpError(400, "The reason must not be blank.");
   }
-  if (visit.fields.require("action") == "stop") return perform_stop(visit);
+  const std::string name = visit.fields.require("action");
+  if (name == "stop") return perform_stop(visit);
+  if (is_dispatch_action(name)) return perform_dispatch_action(visit);
   const WebAction& action = requested_action(visit.fields);
-  if (action.scope == ActionScope::jobs) return perform_on_jobs(visit, action);
-  const std::string result = act_on_subject(visit, action);
-  ActionReport report;
-  if (action.scope == ActionScope::kind &&
-      !watch::WatcherRequest(visit.connection, visit.fields.require("kind")).wait()) {
-    report.add_unconfirmed(action_subject(visit, action));
-  } else {
-    report.add(action_subject(visit, action), result, oncall::rejection_text(result));
-  }
-  return report.page();
+  return action.scope == ActionScope::jobs ? perform_on_jobs(visit, action)
+                                           : perform_on_kind(visit, action);
 }
 
 }  // namespace ql3::cli::web

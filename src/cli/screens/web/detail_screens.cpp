@@ -1,4 +1,5 @@
 // One job, and one dispatch attempt.
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -81,19 +82,20 @@ void add_detail_sections(Values& values, const Visit& visit, const std::string& 
 
 }  // namespace
 
-std::optional<oncall::Job> find_job(const Visit& visit, const std::string& kind,
-                                    const std::string& id) {
-  if (auto job = visit.stores.of(kind).find(id)) return job;
-  watch::WatcherRequest request(visit.connection, kind, {id});
-  if (!request.concerns_a_mirror()) return std::nullopt;
-  if (!request.wait()) throw HttpError(504, "ql3 watch could not look up this job in the queue.");
-  return visit.stores.of(kind).find(id);
+void mirror_jobs(const Visit& visit, const std::string& kind, const std::vector<std::string>& ids) {
+  oncall::JobStore& store = visit.stores.of(kind);
+  if (std::ranges::all_of(ids, [&](const std::string& id) { return store.find(id).has_value(); }))
+    return;
+  watch::WatcherRequest request(visit.connection, kind, ids);
+  if (request.concerns_a_mirror() && !request.wait())
+    throw HttpError(504, "ql3 watch could not look up this job in the queue.");
 }
 
 Page job_screen(const Visit& visit) {
   const std::string kind = visit.fields.require("kind");
   const std::string id = visit.fields.require("id");
-  const std::optional<oncall::Job> job = find_job(visit, kind, id);
+  mirror_jobs(visit, kind, {id});
+  const std::optional<oncall::Job> job = visit.stores.of(kind).find(id);
   Values values = job ? values_of(*job) : values_of_unlisted(visit.stores.of(kind), id);
   if (job && !own_record_text(*job).empty()) values.emplace("own_record", own_record_text(*job));
   if (job && !job->wrapper_host.empty()) values.emplace("wrapper_host", job->wrapper_host);
@@ -122,6 +124,8 @@ Page dispatch_screen(const Visit& visit) {
   for (const oncall::Attempt& attempt : oncall::find_attempts(visit.connection, search)) {
     if (item && attempt.item != *item) continue;
     Values values = values_of(attempt);
+    const ValueList buttons = attempt_buttons(attempt);
+    values.insert({{"buttons", buttons}, {"has_buttons", !buttons.empty()}});
     add_detail_sections(values, visit, "dispatch", attempt.uuid, suggestions_for(attempt));
     return {"dispatch", "Dispatch " + attempt.request, std::move(values)};
   }

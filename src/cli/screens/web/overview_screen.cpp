@@ -14,7 +14,11 @@ namespace {
 constexpr std::size_t problems_shown_max = 200;
 
 std::string problem_link(const findings::Finding& problem) {
-  if (problem.kind == "dispatch") return link_to("/dispatch", {{"attempt", problem.id}});
+  if (problem.kind == "dispatch") {
+    if (problem.count == 1) return link_to("/dispatch", {{"attempt", problem.id}});
+    return link_to("/dispatches", {{"action", problem.attempts.action.value_or("")},
+                                   {"cause", problem.attempts.cause.value_or("")}});
+  }
   if (problem.count == 1 || problem.state.empty()) return job_link(problem.kind, problem.id);
   const std::string search(problem.host.empty() ? cut_text(problem.text, 255) : "");
   return link_to(
@@ -22,7 +26,12 @@ std::string problem_link(const findings::Finding& problem) {
       {{"kind", problem.kind}, {"state", problem.state}, {"host", problem.host}, {"q", search}});
 }
 
-Values problem_values(const findings::Finding& problem, const std::string& dsn) {
+Values problem_values(findings::Finding problem, const std::string& dsn) {
+  // The finding's command decides all its attempts at once. An attempt's own page decides one.
+  if (problem.attempts.cause && problem.remedy) {
+    problem.remedy.reset();
+    problem.fix = "check each attempt outside ql3, and record what you found on its page";
+  }
   std::string state = problem.status_name();
   std::ranges::replace(state, '_', ' ');
   return {{"title", problem.heading()},
@@ -43,7 +52,7 @@ std::string count_link(const std::string& kind, const std::string& state,
                        const oncall::KindCounts& counts) {
   const bool is_unlisted =
       counts.unmirrored > 0 && state == "unchecked" && counts.jobs.at("alive") == 0;
-  return is_unlisted ? "/workers" : link_to("/jobs", {{"kind", kind}, {"state", state}});
+  return is_unlisted ? "./workers" : link_to("/jobs", {{"kind", kind}, {"state", state}});
 }
 
 Values kind_values(const std::string& kind, const oncall::KindCounts& counts) {
@@ -115,10 +124,13 @@ void add_latest_recoveries(stores::JobStores& stores, Values& values) {
   constexpr std::size_t recoveries_shown = 8;
   ValueList requeues;
   ValueList failures;
+  const std::vector<std::string> kinds = stores.kinds();
   for (const oncall::Recovery& each : oncall::latest_recoveries(stores.all(), recoveries_shown)) {
+    // The history outlives a detach, but the page of a job does not.
+    const bool has_page = std::ranges::count(kinds, each.kind) > 0;
     (each.has_failed ? failures : requeues)
         .emplace_back(Values{{"name", each.kind + " " + each.id},
-                             {"link", job_link(each.kind, each.id)},
+                             {"link", has_page ? Value(job_link(each.kind, each.id)) : false},
                              {"reason", each.brief_cause},
                              {"when", oncall::ago(each.age)}});
   }
@@ -135,7 +147,8 @@ Page overview_screen(const Visit& visit) {
   ValueList banners;
   ValueList problems;
   ValueList others;
-  bool is_clear = true;
+  const std::vector<std::string> unread = report.unread_kinds();
+  bool is_clear = unread.empty() && (!overview.kinds.empty() || overview.sees_dispatches);
   std::vector<findings::Finding> all =
       findings::condensed(findings::with_workers_grouped(report.findings));
   std::ranges::stable_sort(all, std::ranges::greater(), [](const findings::Finding& each) {
@@ -150,8 +163,10 @@ Page overview_screen(const Visit& visit) {
     if (each.check == "no_queue" || (each.check == "waiting" && each.fix.empty())) continue;
     is_clear &= !each.needs_attention() &&
                 (each.severity != findings::Severity::fail || each.check == "unreadable");
+    if (each.check == "halted") continue;  // The page lists the halts.
+    const bool is_urgent = each.needs_attention() || std::ranges::count(unread, each.kind) > 0;
     ValueList& list = each.id.empty() ? banners : problems;
-    (each.needs_attention() ? list : others).emplace_back(problem_values(each, visit.dsn));
+    (is_urgent ? list : others).emplace_back(problem_values(each, visit.dsn));
   }
   Values values = {{"banners", banners},
                    {"problems", problems},
@@ -160,7 +175,7 @@ Page overview_screen(const Visit& visit) {
                    {"assumptions", findings::assumptions_text(report.findings)},
                    {"has_findings", !others.empty()},
                    {"notes", notes},
-                   {"sees_dispatches", overview.sees_dispatches}};
+                   {"halts", values_of(overview.halts, visit.dsn)}};
   add_kinds(report, visit.fields.find("all").has_value(), values);
   add_latest_recoveries(visit.stores, values);
   return {"overview", report.headline(), std::move(values)};

@@ -9,12 +9,16 @@ const std::map<std::string, const char*> web_assets = {
 #include "cli/screens/web/assets/commands.inc"
 #include "cli/screens/web/assets/confirm.inc"
 #include "cli/screens/web/assets/dispatch.inc"
+#include "cli/screens/web/assets/dispatches.inc"
 #include "cli/screens/web/assets/error.inc"
+#include "cli/screens/web/assets/halt_list.inc"
 #include "cli/screens/web/assets/job.inc"
 #include "cli/screens/web/assets/job_buttons.inc"
 #include "cli/screens/web/assets/jobs.inc"
 #include "cli/screens/web/assets/layout.inc"
 #include "cli/screens/web/assets/overview.inc"
+#include "cli/screens/web/assets/pages.inc"
+#include "cli/screens/web/assets/refresh.inc"
 #include "cli/screens/web/assets/results.inc"
 #include "cli/screens/web/assets/style.inc"
 #include "cli/screens/web/assets/timeline.inc"
@@ -25,7 +29,7 @@ const std::map<std::string, const char*> web_assets = {
 
 Response render(Page page) {
   using kainjow::mustache::partial;
-  for (const char* const name : {"commands", "job_buttons", "timeline"}) {
+  for (const char* const name : {"commands", "halt_list", "job_buttons", "pages", "timeline"}) {
     page.values.emplace(name, partial([name] { return web_assets.at(name); }));
   }
   page.values.emplace("content", partial([&] { return web_assets.at(page.name); }));
@@ -38,5 +42,7 @@ Response render(Page page) {
 }
 
 Response stylesheet() { return {200, web_assets.at("style"), {}, "text/css"}; }
+
+Response refresh_script() { return {200, web_assets.at("refresh"), {}, "text/javascript"}; }
 
 }  // namespace ql3::cli::web

@@ -20,5 +20,6 @@ struct Page {
 
 Response render(Page page);
 Response stylesheet();
+Response refresh_script();
 
 }  // namespace ql3::cli::web

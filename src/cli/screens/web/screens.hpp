@@ -5,11 +5,9 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
-#include "cli/screens/web/page.hpp"
+#include "cli/screens/web/paging.hpp"
 
 namespace ql3::cli::web {
-
-inline constexpr std::size_t jobs_per_page = 100;
 
 struct Visit {
   Connection& connection;  // for dispatches, and for a watcher's copy of its queue
@@ -19,21 +17,26 @@ struct Visit {
   findings::Examiner& examiner;
 };
 
-// Also finds a healthy job that ql3 watch has not mirrored.
-std::optional<oncall::Job> find_job(const Visit& visit, const std::string& kind,
-                                    const std::string& id);
+// ql3 watch mirrors a healthy job only on request.
+void mirror_jobs(const Visit& visit, const std::string& kind, const std::vector<std::string>& ids);
 
 Page overview_screen(const Visit& visit);
 Page jobs_screen(const Visit& visit);
 Page workers_screen(const Visit& visit);
 Page job_screen(const Visit& visit);
+Page dispatches_screen(const Visit& visit);
 Page dispatch_screen(const Visit& visit);
 Page search_screen(const Visit& visit);
 
 // An action takes two POST requests: the first only asks for a reason.
 Page confirm_action(const Visit& visit);
 Page perform_action(const Visit& visit);
-Page confirm_stop(const Visit& visit, const ValueList& hidden);
+Page confirm_stop(const Visit& visit);
 Page perform_stop(const Visit& visit);
+bool is_dispatch_action(const std::string& name);
+Page confirm_dispatch_action(const Visit& visit);
+Page perform_dispatch_action(const Visit& visit);
+// One for each command that ql3 explain suggests.
+ValueList attempt_buttons(const oncall::Attempt& attempt);
 
 }  // namespace ql3::cli::web

@@ -15,8 +15,8 @@ constexpr int request_body_max = 128 * 1024;
 constexpr std::size_t query_string_max = 4096;
 
 constexpr const char* protective_headers =
-    "Content-Security-Policy: default-src 'none'; style-src 'self'; form-action 'self'; "
-    "frame-ancestors 'none'\r\n"
+    "Content-Security-Policy: default-src 'none'; style-src 'self'; script-src 'self'; "
+    "connect-src 'self'; form-action 'self'; frame-ancestors 'none'\r\n"
     "Cache-Control: no-store\r\n"
     "X-Content-Type-Options: nosniff\r\n"
     "Referrer-Policy: same-origin\r\n";

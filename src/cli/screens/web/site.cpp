@@ -17,11 +17,15 @@ struct WebRoute {
   Page (*screen)(const Visit&);
 };
 
-constexpr WebRoute web_routes[] = {
-    {"GET", "/", overview_screen},         {"GET", "/jobs", jobs_screen},
-    {"GET", "/workers", workers_screen},   {"GET", "/job", job_screen},
-    {"GET", "/dispatch", dispatch_screen}, {"GET", "/search", search_screen},
-    {"POST", "/confirm", confirm_action},  {"POST", "/act", perform_action}};
+constexpr WebRoute web_routes[] = {{"GET", "/", overview_screen},
+                                   {"GET", "/jobs", jobs_screen},
+                                   {"GET", "/workers", workers_screen},
+                                   {"GET", "/job", job_screen},
+                                   {"GET", "/dispatch", dispatch_screen},
+                                   {"GET", "/search", search_screen},
+                                   {"GET", "/dispatches", dispatches_screen},
+                                   {"POST", "/confirm", confirm_action},
+                                   {"POST", "/act", perform_action}};
 
 constexpr const char* web_session_statement =
     "SELECT CURRENT_USER, pg_catalog.current_database(),"
@@ -113,14 +117,8 @@ std::vector<std::string> Site::failed_checks(Connection& connection) {
 }
 
 Page Site::open_screen(const Request& request) {
-  access_.require_session(request);
   const WebRoute& route = find_web_route(request);
   const bool is_action = request.method == "POST";
-  if (is_action) {
-    access_.require_own_form(request);
-    if (!options_.allow_actions)
-      throw HttpError(403, "This page is read-only. Restart ql3 web with --allow-actions.");
-  }
   Connection connection(options_.connection);
   const oncall::Row session = oncall::fetch(connection, web_session_statement).at(0);
   const bool is_read_only = session.flag(3);
@@ -137,13 +135,50 @@ Page Site::open_screen(const Request& request) {
                                         {"place", place_in_use()},
                                         {"read_at", session[2]}});
   page.values.emplace("standby", session.flag(5));
-  page.values.emplace("can_act", options_.allow_actions && is_operator && !is_read_only);
+  const bool can_act = options_.allow_actions && is_operator && !is_read_only;
+  const bool shows_dispatches = page.name == "overview" || page.name.starts_with("dispatch");
+  page.values.emplace("can_act", can_act);
+  page.values.emplace("can_dispatch", can_act && shows_dispatches && stores.control() != nullptr &&
+                                          !watch::is_routed() &&
+                                          oncall::sees_dispatches(connection) &&
+                                          oncall::operates_dispatches(connection));
   page.values.emplace("token", access_.form_token());
   if (request.path == "/" && stores.control() != nullptr) {
     const std::vector<std::string> checks = failed_checks(connection);
     page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
   }
   return page;
+}
+
+Page Site::screen_or_error(const Request& request) {
+  try {
+    return open_screen(request);
+  } catch (const StoreError& error) {
+    return database_error_page(error, request);
+  }
+}
+
+// A reload or a double click submits a form again. That must not undo what was done in between.
+Page Site::act_once(const Request& request, const std::string& form) {
+  const std::lock_guard lock(results_mutex_);
+  if (const auto earlier = results_.find(form); earlier != results_.end()) return earlier->second;
+  Page page = screen_or_error(request);
+  results_.emplace(form, page)
+      .first->second.values.emplace(
+          "repeated",
+          "This form was submitted before, and was not applied again. This is what happened then.");
+  return page;
+}
+
+Page Site::respond(const Request& request) {
+  access_.require_session(request);
+  find_web_route(request);
+  if (request.method != "POST") return screen_or_error(request);
+  access_.require_own_form(request);
+  if (!options_.allow_actions)
+    throw HttpError(403, "This page is read-only. Restart ql3 web with --allow-actions.");
+  const std::optional<std::string> form = request.fields.find("form");
+  return form && request.path == "/act" ? act_once(request, *form) : screen_or_error(request);
 }
 
 Response Site::handle(Request request) {
@@ -154,13 +189,12 @@ Response Site::handle(Request request) {
   Page page;
   try {
     if (request.method == "GET" && request.path == "/style.css") return stylesheet();
+    if (request.method == "GET" && request.path == "/refresh.js") return refresh_script();
     if (request.method == "GET" && request.path == "/login") return access_.log_in(request);
-    page = open_screen(request);
+    page = respond(request);
   } catch (const HttpError& error) {
     return render(
         {"error", http_error_title(error.status), {{"message", error.what()}}, error.status});
-  } catch (const StoreError& error) {
-    page = database_error_page(error, request);
   }
   page.values.emplace("refresh", request.path == "/" && !request.fields.find("still"));
   return render(std::move(page));

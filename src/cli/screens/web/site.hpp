@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <mutex>
 
 #include "cli/findings/examiner.hpp"
@@ -26,6 +27,9 @@ class Site {
   Response handle(Request request);
 
  private:
+  Page respond(const Request& request);
+  Page act_once(const Request& request, const std::string& form);
+  Page screen_or_error(const Request& request);
   Page open_screen(const Request& request);
   std::vector<std::string> failed_checks(Connection& connection);
 
@@ -33,6 +37,8 @@ class Site {
   Access access_;
   findings::Examiner examiner_;
   std::string database_ = "the queue's database";  // under ql3 watch
+  std::mutex results_mutex_;
+  std::map<std::string, Page> results_;  // by the ID of the form that was submitted
   std::mutex checks_mutex_;
   std::chrono::steady_clock::time_point checks_expire_;
 };

@@ -38,7 +38,7 @@ Milliseconds requested_grace(const Fields& fields) {
 
 }  // namespace
 
-Page confirm_stop(const Visit& visit, const ValueList& hidden) {
+Page confirm_stop(const Visit& visit) {
   const oncall::Job shown = job_to_stop(visit.fields);
   const Values item = present_state(visit, shown);
   const oncall::StopReply plan = oncall::WorkerStop(visit.stores.of(shown.kind), shown).check();
@@ -57,13 +57,9 @@ Page confirm_stop(const Visit& visit, const ValueList& hidden) {
   }
   return {"confirm",
           "Stop worker",
-          {{"consequence",
-            fmt::format("The worker gets SIGTERM, and is killed after the grace period. {}",
-                        plan.others_fail ? "With --on-death fail, the job then fails."
-                                         : "The job is requeued once the worker has exited, "
-                                           "unless this was its last attempt.")},
+          {{"consequence", "The worker gets SIGTERM, and is killed after the grace period. " +
+                               oncall::stopped_job_text(plan)},
            {"items", ValueList{item}},
-           {"hidden", hidden},
            {"stop", stop}}};
 }
 
@@ -78,9 +74,8 @@ Page perform_stop(const Visit& visit) {
   item.emplace("outcome", "Requested: stop " + reply.worker + ".");
   item.insert_or_assign(
       "summary", fmt::format("The worker gets SIGTERM after its next renewal, unless this attempt "
-                             "has ended by then, and is killed {} later. The job's page shows "
-                             "when ql3 has requeued it.",
-                             to_text(grace)));
+                             "has ended by then, and is killed {} later. {}",
+                             to_text(grace), oncall::stopped_job_text(reply)));
   return {"results", "Stop requested", {{"items", ValueList{item}}}};
 }
 

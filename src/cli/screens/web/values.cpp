@@ -58,10 +58,20 @@ Values values_of(const oncall::Attempt& attempt) {
           {"caller_outcome", or_none(attempt.caller_outcome)},
           {"probe_outcome", or_none(attempt.probe_outcome)},
           {"operator_outcome", or_none(attempt.operator_outcome)},
-          {"detail", or_none(attempt.detail)},
-          {"undecided", attempt.is_undecided()},
-          {"may_record_success", attempt.may_record_success()},
-          {"may_record_failure", attempt.may_record_failure()}};
+          {"detail", or_none(attempt.detail)}};
+}
+
+ValueList values_of(const std::vector<oncall::Halt>& halts, const std::string& dsn) {
+  const std::string advice = oncall::command_line({{}, "explain", {"dispatch", "none"}}, dsn);
+  ValueList list;
+  for (const oncall::Halt& halt : halts) {
+    list.emplace_back(Values{{"halt", halt.is_manual() ? Value(halt.uuid) : false},
+                             {"confirmation", halt.is_manual() ? false : Value(advice)},
+                             {"reason", halt.reason},
+                             {"origin", halt.origin()},
+                             {"when", oncall::ago(halt.age)}});
+  }
+  return list;
 }
 
 oncall::Job parse_selection(const std::string& kind, const std::string& selection) {

@@ -9,6 +9,8 @@ namespace {
 constexpr std::size_t workers_shown_max = 500;
 
 Values worker_values(const oncall::WorkerSummary& worker) {
+  QueryFields jobs = {{"kind", worker.kind}, {"unrecorded", "1"}};
+  if (worker.label.is_recorded()) jobs = {{"kind", worker.kind}, {"host", worker.label.name}};
   ValueList oldest;
   for (const oncall::Job& job : worker.oldest) oldest.emplace_back(values_of(job));
   return {{"worker", worker.label.name},
@@ -18,7 +20,7 @@ Values worker_values(const oncall::WorkerSummary& worker) {
           {"evidence", worker.evidence},
           {"checked", oncall::ago(worker.check_age)},
           {"count", oncall::counted(worker.jobs, "job")},
-          {"all", link_to("/jobs", {{"kind", worker.kind}, {"host", worker.label.name}})},
+          {"all", link_to("/jobs", jobs)},
           {"oldest", oldest}};
 }
 
@@ -27,6 +29,7 @@ Values worker_values(const oncall::WorkerSummary& worker) {
 Page workers_screen(const Visit& visit) {
   const oncall::WorkerList list = visit.stores.read_workers(visit.fields.find("kind"));
   ValueList gaps(list.gaps.begin(), list.gaps.end());
+  gaps.insert(gaps.end(), list.others.begin(), list.others.end());
   ValueList workers;
   for (const oncall::WorkerSummary& worker : list.workers) {
     if (workers.size() == workers_shown_max) {

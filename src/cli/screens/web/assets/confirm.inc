@@ -8,6 +8,7 @@
     <a href="{{link}}">{{name}}</a>
     <p>
       {{#stale}}<b>Changed since it was shown; it will be skipped.</b>{{/stale}}
+      {{#warning}}<b>{{.}}</b>{{/warning}}
       {{#listed}}Running for {{age}} on {{worker}}: {{reason}}{{/listed}}{{^listed}}{{summary}}{{/listed}}
     </p>
     {{#state}}<span class="badge" data-state="{{.}}">{{.}}</span>{{/state}}

@@ -14,20 +14,17 @@
   <dt>Operator</dt><dd>{{operator_outcome}}</dd>
   <dt>Detail</dt><dd>{{detail}}</dd>
 </dl>
-{{#can_act}}{{#may_record_success}}
+{{#can_dispatch}}{{#has_buttons}}
 <h2>What does the external system show?</h2>
-<form class="bar" method="post" action="./confirm">
+<form class="card" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <input type="hidden" name="attempt" value="{{attempt}}">
   <input type="hidden" name="state" value="{{state}}">
-  <button name="action" value="succeeded">Succeeded…</button>
-  {{#may_record_failure}}
-  <button name="action" value="failed">Failed…</button>
-  <button name="action" value="not_sent">Not sent…</button>
-  {{/may_record_failure}}
-  {{#undecided}}<button name="action" value="unknown">Cannot tell…</button>{{/undecided}}
+  {{#buttons}}
+  <div class="bar actions">{{purpose}}: <button class="end" name="action" value="{{value}}">{{label}}…</button></div>
+  {{/buttons}}
 </form>
-{{/may_record_success}}{{/can_act}}
+{{/has_buttons}}{{/can_dispatch}}
 {{>timeline}}
 {{>commands}}
 )asset"},

@@ -15,9 +15,11 @@
   </label>
   <label>Host or worker <input name="host" value="{{host}}"></label>
   <label>Id, worker or reason <input name="q" value="{{q}}"></label>
+  {{#unrecorded}}<label>No recorded worker <input type="checkbox" name="unrecorded" value="1" checked></label>{{/unrecorded}}
   <button>Filter</button>
 </form>
 {{#unreadable}}<div class="banner" role="alert"><b>Cannot list the jobs of</b> {{.}}</div>{{/unreadable}}
+{{#hidden_queues}}<p class="banner" role="alert">{{.}}</p>{{/hidden_queues}}
 {{#sections}}
 <h2>{{kind}}</h2>
 <form method="post" action="./confirm">
@@ -50,13 +52,10 @@
   </table>
 </form>
 {{/sections}}
-{{^sections}}<p class="card muted">No listed job matches.</p>{{/sections}}
+{{^sections}}{{#has_kinds}}<p class="card muted">No listed job matches.</p>{{/has_kinds}}{{/sections}}
+{{^has_kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/has_kinds}}
 {{#omitted}}
 <p class="muted">Not listed: {{.}} with a live worker. Use the search box to open one by its id.</p>
 {{/omitted}}
-<nav class="bar" aria-label="Pages">
-  {{#previous}}<a href="{{previous}}" rel="prev">Previous</a>{{/previous}}
-  <span class="muted">Page {{page}}</span>
-  {{#next}}<a href="{{next}}" rel="next">Next</a>{{/next}}
-</nav>
+{{>pages}}
 )asset"},

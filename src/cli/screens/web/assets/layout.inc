@@ -3,7 +3,10 @@
 <head>
   <meta charset="utf-8">
   <meta name="viewport" content="width=device-width, initial-scale=1">
-  {{#refresh}}<meta http-equiv="refresh" content="5">{{/refresh}}
+  {{#refresh}}
+  <script src="./refresh.js" defer></script>
+  <noscript><meta http-equiv="refresh" content="5"></noscript>
+  {{/refresh}}
   <title>{{page_title}} · {{#session}}{{database}} · {{/session}}ql3</title>
   <link rel="stylesheet" href="./style.css">
 </head>
@@ -16,9 +19,10 @@
       <a href="./" {{#on_overview}}aria-current="page"{{/on_overview}}>Overview</a>
       <a href="./jobs" {{#on_jobs}}aria-current="page"{{/on_jobs}}>Jobs</a>
       <a href="./workers" {{#on_workers}}aria-current="page"{{/on_workers}}>Workers</a>
+      <a href="./dispatches" {{#on_dispatches}}aria-current="page"{{/on_dispatches}}>Dispatches</a>
       <form action="./search" role="search">
-        <input type="search" name="q" required maxlength="255" accesskey="s" aria-label="Search"
-               placeholder="Job id, request uid or attempt">
+        <input type="search" name="q" required maxlength="3800" accesskey="s" aria-label="Search"
+               placeholder="Job IDs, request, item or attempt">
       </form>
     </nav>
   </header>
@@ -26,9 +30,7 @@
     {{#standby}}<p class="banner">This server is a standby. Its data may lag.</p>{{/standby}}
     {{>content}}
   </main>
-  {{#session}}
-  <footer>{{role}} on {{database}} · read at {{read_at}} UTC{{^can_act}} · read-only{{/can_act}}</footer>
-  {{/session}}
+  <footer>{{#session}}{{role}} on {{database}} · read at {{read_at}} UTC{{^can_act}} · read-only{{/can_act}}{{/session}}</footer>
 </body>
 </html>
 )asset"},

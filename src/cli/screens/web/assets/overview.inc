@@ -5,6 +5,7 @@
   {{#refresh}}<a href="./?still=1">Stop refreshing</a>{{/refresh}}
   {{^refresh}}<a href="./">Refresh every 5 s</a>{{/refresh}}
 </p>
+{{>halt_list}}
 {{#banners}}
 <div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#fix}}<pre>{{fix}}</pre>{{/fix}}</div>
 {{/banners}}
@@ -88,7 +89,8 @@
 <h2>Latest requeues</h2>
 <div class="card">
   {{#requeues}}
-  <div class="item"><a href="{{link}}">{{name}}</a><p>{{reason}}</p><small>{{when}}</small></div>
+  <div class="item">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
+    <p>{{reason}}</p><small>{{when}}</small></div>
   {{/requeues}}
   {{^requeues}}<p class="muted">None in recent history.</p>{{/requeues}}
 </div>
@@ -96,14 +98,15 @@
 <h2>Jobs that failed with their worker</h2>
 <div class="card">
   {{#failures}}
-  <div class="item"><a href="{{link}}">{{name}}</a><p>{{reason}}</p><small>{{when}}</small></div>
+  <div class="item">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
+    <p>{{reason}}</p><small>{{when}}</small></div>
   {{/failures}}
 </div>
 {{/has_failures}}
-{{#can_act}}{{#sees_dispatches}}
+{{#can_dispatch}}
 <form class="bar actions" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <button name="action" value="halt">Halt dispatch…</button>
 </form>
-{{/sees_dispatches}}{{/can_act}}
+{{/can_dispatch}}
 )asset"},

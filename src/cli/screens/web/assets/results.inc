@@ -1,6 +1,8 @@
 {"results", R"asset(
 <h1>{{page_title}}</h1>
 <p class="lead"><a href="./">Back to the overview</a></p>
+{{#repeated}}<p class="banner" role="alert">{{.}}</p>{{/repeated}}
+{{#notes}}<p class="card note">{{.}}</p>{{/notes}}
 {{#items}}
 <div class="card item">
   <a href="{{link}}">{{name}}</a>
