@@ -25,6 +25,9 @@ class QL3_API PgDispatchStore final : public DispatchStore {
                           Clock::Length limit) override;
   void drop() noexcept override { connection_.drop(); }
 
+  // For the caller's own checks between two dispatches.
+  Connection& connection() noexcept { return connection_; }
+
  private:
   Result ask(const char* statement, std::span<const Parameter> parameters, Clock::Length limit);
   LogPlace place_of(const Result& result, int column);

@@ -1,5 +1,6 @@
 #include "cli/base/readiness.hpp"
 
+#include <array>
 #include <optional>
 
 #include <fmt/format.h>
@@ -10,21 +11,20 @@ namespace ql3::cli {
 
 namespace {
 
-constexpr char statement[] =
-    "SELECT check_name, level, ok, needed_for, detail, remedy FROM ql3.ql3_ready()";
+// The setting is local, and an older library ignores it. The subquery refers to it, so that it is
+// made first.
+constexpr const char* checks_query =
+    "SELECT checks.* FROM pg_catalog.set_config('ql3_ready.extent', $1::text, true) AS setting,"
+    " LATERAL (SELECT check_name, level, ok, needed_for, detail, remedy FROM ql3.ql3_ready()"
+    " WHERE setting IS NOT NULL OFFSET 0) AS checks";
 
 // The oldest version that this program reads. ql3_ready of 1.2.0 and earlier can crash the server.
 constexpr const char* outdated_version_query = R"sql(
   SELECT extversion FROM pg_catalog.pg_extension WHERE extname = 'ql3'
      AND extversion ~ '^1[.]([0-9]|10)[.]')sql";
 constexpr const char* update_advice =
-    "Install the present ql3 package on the server, and run ALTER EXTENSION ql3 UPDATE.";
-
-// The checks of sources are only warnings, and read every queue.
-constexpr char without_sources[] =
-    "SELECT checks.* FROM pg_catalog.set_config('ql3_ready.skips_sources', 'on', true) AS setting,"
-    " LATERAL (SELECT check_name, level, ok, needed_for, detail, remedy FROM ql3.ql3_ready()"
-    " WHERE setting IS NOT NULL OFFSET 0) AS checks";
+    "Run ALTER EXTENSION ql3 UPDATE. If the library is the older version, install the newer "
+    "package and reconnect.";
 constexpr std::chrono::seconds ready_limit(30);
 
 // Empty if the extension is missing, or new enough.
@@ -44,20 +44,28 @@ std::optional<ReadyCheck> unsafe_to_ask(Connection& connection) {
   } catch (const StoreError& error) {
     if (error.code() == StoreCode::denied) return std::nullopt;
     if (error.code() != StoreCode::not_possible) throw;
-    return ReadyCheck{"version",
-                      true,
-                      false,
-                      "recovery, dispatch",
-                      error.server().message,
-                      "Run ALTER EXTENSION ql3 UPDATE. If the library is the older version, "
-                      "install the newer package and reconnect."};
+    return ReadyCheck{"version",    true, false, "recovery, dispatch", error.server().message,
+                      update_advice};
   }
   return std::nullopt;
 }
 
-std::vector<ReadyCheck> read_checks(Connection& connection, const char* query) {
+const char* setting_for(ReadyExtent extent) {
+  if (extent == ReadyExtent::dispatch) return "dispatch";
+  return extent == ReadyExtent::errors ? "errors" : "everything";
+}
+
+}  // namespace
+
+void require_current_extension(Connection& connection) {
+  const std::string fault = version_fault(connection);
+  if (!fault.empty()) throw StoreError("55000", {fault, "", update_advice});
+}
+
+std::vector<ReadyCheck> ask_ready(Connection& connection, ReadyExtent extent) {
   if (const std::optional<ReadyCheck> instead = unsafe_to_ask(connection)) return {*instead};
-  const Result result = connection.query(query, {}, ready_limit);
+  const std::array<Parameter, 1> parameters = {setting_for(extent)};
+  const Result result = connection.query(checks_query, parameters, ready_limit);
   // Without any check the answer is broken, not "ready".
   if (result.rows() == 0) throw StoreError(StoreCode::malformed, "ql3_ready returned no checks");
   std::vector<ReadyCheck> checks;
@@ -69,29 +77,20 @@ std::vector<ReadyCheck> read_checks(Connection& connection, const char* query) {
   return checks;
 }
 
-}  // namespace
-
-void require_current_extension(Connection& connection) {
-  const std::string fault = version_fault(connection);
-  if (!fault.empty()) throw StoreError("55000", {fault, "", update_advice});
+std::vector<ReadyCheck> obstacles_to_dispatch(Connection& connection) {
+  std::vector<ReadyCheck> checks = ask_ready(connection, ReadyExtent::dispatch);
+  // An older library reports a halt too. The claim does that, with an exit status of its own.
+  std::erase_if(checks, [](const ReadyCheck& each) {
+    return !each.forbids("dispatch") || each.name == "dispatch_halt";
+  });
+  return checks;
 }
 
-std::vector<ReadyCheck> ask_ready(Connection& connection) {
-  return read_checks(connection, statement);
-}
-
-std::vector<ReadyCheck> obstacles_to(Connection& connection, std::string_view need,
-                                     std::string_view excepted) {
-  std::vector<ReadyCheck> obstacles;
-  for (const ReadyCheck& each : read_checks(connection, without_sources)) {
-    if (each.forbids(need) && each.name != excepted) obstacles.push_back(each);
-  }
-  return obstacles;
-}
-
-std::string unreadiness(Connection& connection, std::string_view need, std::string_view excepted) {
+std::string unreadiness(Connection& connection, std::string_view need) {
   std::string why;
-  for (const ReadyCheck& each : obstacles_to(connection, need, excepted)) {
+  for (const ReadyCheck& each : need == "dispatch" ? obstacles_to_dispatch(connection)
+                                                   : ask_ready(connection, ReadyExtent::errors)) {
+    if (!each.forbids(need)) continue;
     if (!why.empty()) why += "; ";
     why += fmt::format("{}: {}{} Remedy: {}", each.name, each.detail,
                        each.detail.ends_with('.') ? "" : ".", each.remedy);

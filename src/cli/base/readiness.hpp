@@ -1,6 +1,7 @@
 // What ql3_ready says of a control database.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,21 +25,26 @@ struct ReadyCheck {
   bool forbids(std::string_view what) const { return error && !ok && is_needed_for(what); }
 };
 
+enum class ReadyExtent : std::uint8_t {
+  everything,
+  errors,   // omits the checks of sources, which only warn, and read every queue
+  dispatch  // only what could repeat an action or lose its record
+};
+
 // Throws StoreError, which names the update, if the extension is too old for this program.
 void require_current_extension(Connection& connection);
 
-// Every check, in the order of the server. Read-only, also on a standby. Throws StoreError.
+// The checks, in the order of the server. Read-only, also on a standby. Throws StoreError.
 // Call ql3_ready only through this function: for an extension that is too old, it returns one
 // failed check instead.
-std::vector<ReadyCheck> ask_ready(Connection& connection);
+std::vector<ReadyCheck> ask_ready(Connection& connection,
+                                  ReadyExtent extent = ReadyExtent::everything);
 
-// The checks that keep the database from doing what `need` (recovery, dispatch) requires.
-// `excepted` is a check whose answer comes better from elsewhere. Throws StoreError.
-std::vector<ReadyCheck> obstacles_to(Connection& connection, std::string_view need,
-                                     std::string_view excepted = {});
+// The failed checks for which ql3 dispatch refuses to run. Throws StoreError.
+std::vector<ReadyCheck> obstacles_to_dispatch(Connection& connection);
 
-// The same as text, with each remedy; empty if there are none.
-std::string unreadiness(Connection& connection, std::string_view need,
-                        std::string_view excepted = {});
+// Why a supervisor or ql3 dispatch (`need` is recovery or dispatch) must not start, with each
+// remedy; empty if it may. Throws StoreError.
+std::string unreadiness(Connection& connection, std::string_view need);
 
 }  // namespace ql3::cli

@@ -37,9 +37,12 @@ Finding unchecked_permits(const std::string& cause) {
 void DispatchReadiness::ask(Connection& control) {
   fault_.clear();
   obstacles_.clear();
+  other_grants_.reset();
   halt_.reset();
   try {
-    for (const ReadyCheck& each : obstacles_to(control, "dispatch")) {
+    for (const ReadyCheck& each : ask_ready(control, ReadyExtent::errors)) {
+      if (each.name == "grants" && !each.ok && !each.error) other_grants_ = each;
+      if (!each.forbids("dispatch")) continue;
       if (each.name == "dispatch_halt") {
         halted_installation_ = live_installation(control);
         halt_ = each;

@@ -22,6 +22,8 @@ class DispatchReadiness {
   const std::string& fault() const { return fault_; }
   // The failed checks, except that of a halt.
   const std::vector<ReadyCheck>& obstacles() const { return obstacles_; }
+  // The warning about privileges that other roles lack.
+  const std::optional<ReadyCheck>& other_grants() const { return other_grants_; }
   // The view shows the halt for a lost permit only after the next claim.
   std::optional<Finding> lost_permit(Connection& control) const;
 
@@ -31,6 +33,7 @@ class DispatchReadiness {
   Clock::Time expires_;
   std::string fault_;
   std::vector<ReadyCheck> obstacles_;
+  std::optional<ReadyCheck> other_grants_;
   std::optional<ReadyCheck> halt_;
   std::string halted_installation_;
 };

@@ -107,6 +107,20 @@ std::optional<Finding> refusal_finding(Connection& control, const ReadyCheck& ch
   return finding;
 }
 
+// ql3 dispatch checks only what it relies on.
+Finding damage_finding(const ReadyCheck& check) {
+  Finding finding = failure("not_ready", check.detail, check.remedy);
+  finding.title = "ql3 ready fails, so no supervisor starts";
+  return finding;
+}
+
+// The role may have been removed on purpose, so this is no failure.
+Finding other_grants_finding(const ReadyCheck& check) {
+  Finding finding = warning("missing_privileges", check.detail, check.remedy);
+  finding.title = "Calls of another role can fail";
+  return finding;
+}
+
 Finding unknown_readiness(const std::string& cause) {
   return failure("unreadable", fmt::format("cannot see whether dispatch is ready ({})", cause))
       .of("dispatch");
@@ -129,9 +143,16 @@ std::vector<Finding> examine_dispatch_refusals(Connection& control,
       found.push_back(*finding);
       std::erase_if(checks, [&](const ReadyCheck& each) { return each.name == setting.name; });
     }
+    const std::vector<ReadyCheck> refusals =
+        checks.empty() ? std::vector<ReadyCheck>() : obstacles_to_dispatch(control);
     for (const ReadyCheck& check : checks) {
-      if (const auto finding = refusal_finding(control, check)) found.push_back(*finding);
+      if (std::ranges::count(refusals, check.name, &ReadyCheck::name) == 0) {
+        found.push_back(damage_finding(check));
+      } else if (const auto finding = refusal_finding(control, check)) {
+        found.push_back(*finding);
+      }
     }
+    if (const auto& check = readiness.other_grants()) found.push_back(other_grants_finding(*check));
   } catch (const StoreError& error) {
     if (error.sqlstate().empty()) throw;
     found.push_back(unknown_readiness(error.what()));

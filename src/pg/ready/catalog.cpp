@@ -1,5 +1,7 @@
 #include "pg/ready/catalog.hpp"
 
+#include <algorithm>
+
 #include "pg/ready/catalog_form.hpp"
 #include "pg/server/arguments.hpp"
 #include "pg/server/own_statement.hpp"
@@ -35,6 +37,24 @@ bool report_subscriptions(readiness& to, const check& which, std::string_view ex
   return true;
 }
 
+// The table or function that a line of the contract belongs to, without its schema. Empty for the extension and the
+// schema themselves.
+std::string_view subject_of(const contract_line& line) {
+  std::string_view name = line.object.starts_with("index ") ? line.form : line.object;
+  std::size_t const dot = name.find('.');
+  if (dot == std::string_view::npos) return {};
+  name.remove_prefix(dot + 1);
+  return name.substr(0, name.find_first_of(".( "));
+}
+
+bool next_line_in(object_scope scope, std::string_view& contract, contract_line& line) {
+  while (next_line(contract, line)) {
+    std::string_view const subject = subject_of(line);
+    if (scope.empty() || subject.empty() || std::ranges::count(scope, subject) > 0) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 long_text* differences::next() {
@@ -53,10 +73,11 @@ std::string_view differences::detail() {
 }
 
 // Both are sorted by bytes, so one pass over the two finds all differences.
-std::int64_t find_changes(differences& seen, std::string_view extension, std::string_view contract) {
-  rows const found = read_catalog_form(extension);
+std::int64_t find_changes(differences& seen, std::string_view extension, std::string_view contract,
+                          object_scope scope) {
+  rows const found = read_catalog_form(extension, scope);
   contract_line line{};
-  bool more = next_line(contract, line);
+  bool more = next_line_in(scope, contract, line);
   int at = 0;
   while (more || at < found.size()) {
     bool const here = at < found.size();
@@ -69,24 +90,29 @@ std::int64_t find_changes(differences& seen, std::string_view extension, std::st
         *text << (!present ? "missing: " : !shipped ? "unexpected: " : "changed: ") << (shipped ? line.object : object);
         if (present && shipped) *text << " (shipped: " << line.form << ") (here: " << form << ")";
       }
-    if (shipped) more = next_line(contract, line);
+    if (shipped) more = next_line_in(scope, contract, line);
     if (present) ++at;
   }
   return found.size();
 }
 
-void compare_catalog(readiness& to, const check& which, std::string_view extension, std::string_view contract) {
-  if (report_subscriptions(to, which, extension)) return;
+void compare_catalog(readiness& to, const check& which, std::string_view extension, std::string_view contract,
+                     object_scope scope) {
   differences seen;
-  std::int64_t const objects = find_changes(seen, extension, contract);
+  std::int64_t const objects = find_changes(seen, extension, contract, scope);
   if (!seen.none()) {
-    to.bad(which, seen.detail(), reinstall);
+    if (!report_subscriptions(to, which, extension)) to.bad(which, seen.detail(), reinstall);
+    return;
+  }
+  long_text detail;
+  detail << objects << " objects as shipped";
+  if (!scope.empty()) {
+    to.good(which, detail.view());
     return;
   }
   unsigned char digest[digest_size];
   digest_of(contract.data(), contract.size(), digest);
-  long_text detail;
-  detail << objects << " objects as shipped, digest ";
+  detail << ", digest ";
   for (int byte = 0; byte < 8; ++byte) {
     constexpr char hex[] = "0123456789abcdef";
     char const two[] = {hex[digest[byte] >> 4], hex[digest[byte] & 15]};

@@ -24,9 +24,11 @@ class differences {
 };
 
 // Notes each object of the extension that is missing, changed, or not of the contract. Answers how many there are.
-std::int64_t find_changes(differences& seen, std::string_view extension, std::string_view contract);
+std::int64_t find_changes(differences& seen, std::string_view extension, std::string_view contract,
+                          object_scope scope = {});
 
-// One row of `which`: as shipped, with the digest of the contract, or what differs.
-void compare_catalog(readiness& to, const check& which, std::string_view extension, std::string_view contract);
+// One row of `which`: as shipped, with the digest of the contract if all was compared, or what differs.
+void compare_catalog(readiness& to, const check& which, std::string_view extension, std::string_view contract,
+                     object_scope scope);
 
 }  // namespace ql3::pg

@@ -14,6 +14,7 @@ namespace {
 // its alias before every column up to 15 and without later, so the alias goes; AT TIME ZONE is a call in 13; which
 // views and row types a view depends on differs. Left out on purpose: storage
 // parameters, tablespaces, statistics targets, comments, and rights (they have a check of their own).
+// With a scope ($2), the planner drops what only views and other objects need. Planning is most of the cost.
 constinit statement catalog_form{R"sql(
 WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
      ns AS (SELECT * FROM pg_namespace WHERE nspname = $1),
@@ -25,12 +26,19 @@ WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
      rel AS (
        SELECT c.*, format('%s.%s', (SELECT nspname FROM pg_namespace WHERE oid = c.relnamespace), c.relname) AS called
          FROM pg_class AS c
-        WHERE c.relnamespace = (SELECT oid FROM ns)
-           OR (c.oid IN (SELECT objid FROM member WHERE classid = 'pg_class'::regclass))),
+        WHERE CASE WHEN $2 IS NULL
+                   THEN c.relnamespace = (SELECT oid FROM ns)
+                        OR c.oid IN (SELECT objid FROM member WHERE classid = 'pg_class'::regclass)
+                   ELSE c.oid = ANY (ARRAY(
+                          SELECT unnest(t.oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = t.oid))
+                            FROM pg_class AS t
+                           WHERE t.relnamespace = (SELECT oid FROM ns) AND t.relname = ANY ($2::name[]))) END),
      proc AS (
        SELECT p.* FROM pg_proc AS p
-        WHERE p.pronamespace = (SELECT oid FROM ns)
-           OR p.oid IN (SELECT objid FROM member WHERE classid = 'pg_proc'::regclass)),
+        WHERE CASE WHEN $2 IS NULL
+                   THEN p.pronamespace = (SELECT oid FROM ns)
+                        OR p.oid IN (SELECT objid FROM member WHERE classid = 'pg_proc'::regclass)
+                   ELSE p.pronamespace = (SELECT oid FROM ns) AND p.proname = ANY ($2::name[]) END),
      form (object, form) AS (
   SELECT 'extension ' || $1, format('version %s%s', extversion, CASE WHEN extrelocatable THEN ' relocatable' END)
     FROM ext
@@ -72,7 +80,7 @@ WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
                            CASE WHEN NOT x.indisready THEN 'not ready' END,
                            CASE WHEN NOT x.indimmediate THEN 'deferrable' END)
                       FROM pg_index AS x WHERE x.indexrelid = r.oid),
-                   CASE WHEN r.relkind IN ('v', 'm') THEN (
+                   CASE WHEN $2 IS NULL AND r.relkind IN ('v', 'm') THEN (
                      SELECT CASE WHEN single IS NULL THEN def
                                  ELSE regexp_replace(def, '\m' || single || '[.]', '', 'g') END
                        FROM (SELECT regexp_replace(pg_get_viewdef(r.oid, false),
@@ -83,7 +91,7 @@ WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
                                       '(?:\s+WHERE ' || repeat('(?:[^()]|\(', 12) || '[^()]*'
                                       || repeat('\))*', 12) || ')?;$')
                                       AS single) AS v) END,
-                   CASE WHEN r.relkind IN ('v', 'm') THEN (
+                   CASE WHEN $2 IS NULL AND r.relkind IN ('v', 'm') THEN (
                      SELECT 'reads ' || string_agg(seen, ', ' ORDER BY seen COLLATE "C")
                        FROM (SELECT DISTINCT pg_describe_object(d.refclassid, d.refobjid, d.refobjsubid) AS seen
                                FROM pg_rewrite AS w
@@ -172,13 +180,16 @@ WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
     FROM (SELECT d.classid, d.objid FROM pg_depend AS d JOIN ns ON d.refobjid = ns.oid
            WHERE d.refclassid = 'pg_namespace'::regclass
           UNION SELECT classid, objid FROM member) AS d
-   WHERE d.classid NOT IN ('pg_class'::regclass, 'pg_proc'::regclass, 'pg_namespace'::regclass, 'pg_rewrite'::regclass,
+   WHERE $2 IS NULL
+     AND d.classid NOT IN ('pg_class'::regclass, 'pg_proc'::regclass, 'pg_namespace'::regclass, 'pg_rewrite'::regclass,
                            'pg_trigger'::regclass)
      AND NOT EXISTS (SELECT FROM pg_type AS t WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid
                         AND (t.typrelid <> 0 OR t.typelem <> 0)))
-SELECT object, trim(regexp_replace(coalesce(form, ''), '\s+', ' ', 'g')) FROM form ORDER BY object COLLATE "C"
+SELECT object, trim(CASE WHEN strpos(form, E'\n') + strpos(form, E'\t') + strpos(form, '  ') > 0
+                         THEN regexp_replace(form, '\s+', ' ', 'g') ELSE coalesce(form, '') END)
+  FROM (SELECT * FROM form OFFSET 0) AS form ORDER BY object COLLATE "C"
 )sql",
-                                 TEXTOID};
+                                 TEXTOID, TEXTARRAYOID};
 
 Datum catalog_form_rows(FunctionCallInfo fcinfo) {
   arguments const given(fcinfo);
@@ -205,7 +216,9 @@ Datum catalog_form_rows(FunctionCallInfo fcinfo) {
 
 }  // namespace
 
-rows read_catalog_form(std::string_view extension) { return catalog_form.run(params().text(extension)); }
+rows read_catalog_form(std::string_view extension, object_scope scope) {
+  return catalog_form.run_unprepared(with_scope(params().text(extension), scope));
+}
 
 }  // namespace ql3::pg
 

@@ -2,7 +2,7 @@
 // whatever was tuned, whoever owns the extension.
 #pragma once
 
-#include "pg/server/statement.hpp"
+#include "pg/ready/scope.hpp"
 
 namespace ql3::pg {
 
@@ -11,6 +11,6 @@ enum form_column : int { form_object = 1, form_text };
 
 // REQUIRES: the settings that ql3_ready and catalog_form carry in their definition, because they change how the
 // server prints constants.
-rows read_catalog_form(std::string_view extension);
+rows read_catalog_form(std::string_view extension, object_scope scope = {});
 
 }  // namespace ql3::pg

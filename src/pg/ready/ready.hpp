@@ -2,6 +2,7 @@
 // docs/5-extend/extension.md names them all.
 #pragma once
 
+#include "pg/ready/scope.hpp"
 #include "pg/server/long_text.hpp"
 #include "pg/server/result_set.hpp"
 #include "pg/session/session.hpp"
@@ -55,8 +56,9 @@ class readiness {
 
 // The installation: versions, capabilities, the catalog against the contract, rights against what was granted.
 void check_versions(readiness& to);
-void check_installation(readiness& to);
-void check_rights(readiness& to);
+void check_installation(readiness& to, object_scope scope);
+void check_rights(readiness& to, object_scope scope);
+void check_owners(readiness& to);
 void check_ledger(readiness& to);
 // Settings of the server that a promise relies on.
 void check_settings(readiness& to);

@@ -143,6 +143,19 @@ rows statement::run(const params& arguments, long limit, sight seen) {
   return run_plan(plan_, arguments, limit, seen);
 }
 
+rows statement::run_unprepared(const params& arguments) {
+  Assert(arguments.count() == count_);
+  as_extension_owner const now;
+  planner_settings::need();
+  call([&] {
+    MemoryContext const before = CurrentMemoryContext;
+    int const code = SPI_execute_with_args(sql_, count_, types_, arguments.values(), arguments.nulls(), false, 0);
+    MemoryContextSwitchTo(before);
+    if (code < 0) elog(ERROR, "internal ql3 statement failed: %s", SPI_result_code_string(code));
+  });
+  return {SPI_tuptable, SPI_processed};
+}
+
 std::uint64_t statement::write(const params& arguments) {
   rows done = run(arguments);
   return static_cast<std::uint64_t>(done.size());

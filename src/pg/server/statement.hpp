@@ -93,6 +93,8 @@ class statement {
   constexpr explicit statement(const char* sql, Types... types)
       : sql_(sql), types_{static_cast<Oid>(types)...}, count_(sizeof...(types)) {}
   rows run(const params& arguments, long limit = 0, sight seen = sight::fresh);
+  // Plans for these arguments, and keeps no plan. That is cheaper for a large statement that a session runs once.
+  rows run_unprepared(const params& arguments);
   // For statements that return nothing; answers the number of rows written.
   std::uint64_t write(const params& arguments);
   // For one that writes one row: 55000 when somebody's trigger or rule kept it from being written.
