@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
-	"os/user"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +20,7 @@ func Open(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ql3: the connection string is not valid: %w", err)
 	}
-	config, err := pgxpool.ParseConfig(withAccountsRoot(translated))
+	config, err := pgxpool.ParseConfig(withAccountsFiles(translated))
 	if err != nil { // pgx quotes the input, and hides passwords only on a best-effort basis
 		return nil, errors.New("ql3: the connection string is not valid: check the port, parameter values and certificate files; " +
 			"special characters need percent-encoding")
@@ -35,27 +32,6 @@ func Open(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 		}
 	}
 	return pgxpool.NewWithConfig(ctx, config)
-}
-
-// withAccountsRoot names the root certificate that libpq finds without HOME. pgx would miss it, and then accept any server.
-// The setting comes first, because a later one overrides it.
-func withAccountsRoot(settings string) string {
-	if os.Getenv("HOME") != "" || os.Getenv("PGSSLROOTCERT") != "" {
-		return settings
-	}
-	account, err := user.Current()
-	if err != nil {
-		return settings
-	}
-	file := filepath.Join(account.HomeDir, ".postgresql", "root.crt")
-	if _, err := os.Stat(file); err != nil {
-		return settings
-	}
-	if !strings.HasPrefix(settings, "postgresql://") {
-		return "sslrootcert='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(file) + "' " + settings
-	}
-	location, query, _ := strings.Cut(settings, "?")
-	return location + "?sslrootcert=" + strings.ReplaceAll(url.QueryEscape(file), "+", "%20") + "&" + query
 }
 
 var (

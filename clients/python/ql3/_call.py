@@ -33,12 +33,22 @@ def _error_status(value: object) -> Optional[int]:
     return None
 
 
+def _describe_error_response(value: object) -> Optional[str]:
+    """None unless the value is an error response that must not be stored as a success."""
+    with contextlib.suppress(Exception):
+        if isinstance(value, dict) and "data" in value and value["data"] is None and value.get("error"):
+            return "{data: None, error}"
+    status = _error_status(value)
+    return f"HTTP {status}" if status and status not in _MAY_MEAN_DONE else None
+
+
 class Call:
     def __init__(self, database: Database, attempt: Attempt, failed_on: Errors):
         self.database, self.attempt, self.failed_on = database, attempt, failed_on
         self.started_ns: Optional[int] = None
         self.value: Any = _NO_VALUE
         self.error: Optional[Exception] = None
+        self.error_response: object = None
         self.outcome: Optional[Outcome] = None
         self.over = False
 
@@ -128,14 +138,15 @@ class Call:
             self.error = TypeError(message)
             if inspect.iscoroutine(self.value) and inspect.getcoroutinestate(self.value) == inspect.CORO_CREATED:
                 self.value.close()
-        elif (status := _error_status(self.value)) and status not in _MAY_MEAN_DONE:
-            message = f"the action returned HTTP {status}; raise NotSent or Failed instead"
+        elif response := _describe_error_response(self.value):
+            # Only the action can tell whether the response proves that it had no effect.
+            message = f"the action returned {response}; raise NotSent or Failed instead"
             self.outcome = Outcome("unknown", message)
             self.error = TypeError(message)
-            vars(self.error)["response"] = self.value
+            vars(self.error)["response"] = self.error_response = self.value
         else:
             self.outcome = Outcome("succeeded", encode_result(self.value), self.value)
-            if status:
+            if status := _error_status(self.value):
                 log.warning("%s returned HTTP %d, which is stored as a success; raise NotSent or Failed instead", self.attempt.key, status)
             elif self.value is False:
                 log.warning("%s returned False, which is stored as a success; raise NotSent or Failed instead", self.attempt.key)

@@ -35,7 +35,12 @@ class Failed(OnceError):
 
 
 class OutcomeUnknown(OnceError):
-    """The action may have run, and is never called again. Check the external system."""
+    """The action may have run, and is never called again. Check the external system.
+
+    `response` is the error response that the action has returned in this call, or None.
+    """
+
+    response: object = None
 
 
 class Conflict(OnceError):

@@ -62,6 +62,8 @@ class RaisingCall:
         error = kind(f"{self._describe()} {meaning}" + (f": {detail}" if detail else ""))
         if isinstance(error, Busy):
             error.retry_after = self.call.attempt.retry_after
+        elif isinstance(error, OutcomeUnknown) and self.call.error_response is not None:
+            error.response = self.call.error_response
         return error
 
     def _value(self, result: Result[Any], action: object) -> Any:

@@ -1,7 +1,7 @@
 // Opens connections as libpq does: node-postgres has neither lists of hosts nor sslmode=prefer.
 import { existsSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
-import { homedir, userInfo } from "node:os";
+import { userInfo } from "node:os";
 import type { ConnectionOptions } from "node:tls";
 import { Client, type ClientConfig, DatabaseError } from "pg";
 import { invalid, type Settings } from "./url";
@@ -58,7 +58,7 @@ export class Connection {
 /** Without HOME, libpq uses the account's folder. A container's user may have no account. */
 function home(): string {
   try {
-    return homedir();
+    return process.env.HOME || userInfo().homedir;
   } catch {
     return "";
   }

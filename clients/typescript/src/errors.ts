@@ -47,6 +47,8 @@ export class Halted extends OnceError {
 export class OutcomeUnknown extends OnceError {
   override readonly name = "OutcomeUnknown";
   readonly status = "unknown";
+  /** The error response that the action has returned in this call. */
+  declare readonly response?: unknown;
 }
 
 /** The item is recorded with another action or other arguments. */

@@ -91,6 +91,11 @@ async function perform(call: Call, attempt: Attempt, action: Action<unknown>, di
   }
   clearInterval(heartbeat);
   const doubt = doubtAbout(value);
+  if (doubt?.isErrorResponse) {
+    const text = `the action returned ${doubt.returned}; ${doubt.advice}`;
+    await withGrace(attempt.settle("unknown", text), signal);
+    throw Object.assign(new OutcomeUnknown(text), { response: value });
+  }
   if (doubt) call.database.warn(`${call.key.join(" / ")} returned ${doubt.returned}, which is stored as a success; ${doubt.advice}`);
   const detail = encodeResult(discardsResult ? null : value);
   await withGrace(attempt.settle("succeeded", detail), signal);

@@ -1,9 +1,11 @@
 // test/t/once_typescript provides the server. ADMIN and DATABASE are its URLs.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
+import os from "node:os";
 import { test } from "node:test";
+import { rootCertificates } from "node:tls";
 import pg from "pg";
 import { Busy, Conflict, Failed, NotSent, OutcomeUnknown, Ql3, SourceUnreadable } from "ql3-client";
 import { parseSettings } from "../dist/url.js";
@@ -16,6 +18,7 @@ await admin.connect();
 
 const newKey = () => ({ request: randomUUID(), item: "card", action: "charge" });
 const never = () => assert.fail("the action ran");
+const responseWith = (status) => new globalThis.Response(null, { status });
 const column = async (text) => (await admin.query({ text, rowMode: "array" })).rows.flat();
 
 test("the first call and a repeat return the same value", async () => {
@@ -43,23 +46,51 @@ test("a result survives a database encoding that lacks its characters", async ()
   latin.close();
 });
 
-test("an error response is stored as a success, with a warning", async () => {
+test("a value that may mean \"already so\" is stored as a success, with a warning", async () => {
   const warnings = [];
   const client = new Ql3(DATABASE, { warn: (text) => warnings.push(text) });
-  for (const value of [new globalThis.Response(null, { status: 204 }), { status: 500 }, null, 0, false, new globalThis.Response(null, { status: 429 })]) {
+  for (const value of [{ status: 500 }, null, 0, false, ...[204, 404, 409, 410].map(responseWith)]) {
     await client.once(newKey(), () => value, { discardResult: true });
   }
-  assert.deepEqual(warnings.map((text) => /HTTP \d+|false/.exec(text)?.[0]), ["false", "HTTP 429"]);
+  assert.deepEqual(warnings.map((text) => /HTTP \d+|false/.exec(text)?.[0]), ["false", "HTTP 404", "HTTP 409", "HTTP 410"]);
   client.close();
 });
 
-test("a returned error and pending promises cause a warning, and are stored as before", async () => {
+test("a returned error response is stored as unknown, and fails the first call too", async () => {
+  const returnedErrors = [{ data: null, error: { statusCode: 429 } }, { data: null, error: "throttled", headers: {} }];
+  for (const value of [...[400, 429, 500].map(responseWith), { statusCode: 503, headers: {} }, ...returnedErrors]) {
+    const key = newKey();
+    await assert.rejects(ql3.once(key, () => value), (error) => error instanceof OutcomeUnknown && error.response === value);
+    await assert.rejects(ql3.once(key, never), OutcomeUnknown);
+  }
+});
+
+test("without HOME, the account's root certificate is used", async (t) => {
+  const home = mkdtempSync(`${os.tmpdir()}/home`);
+  const { HOME } = process.env;
+  t.after(() => {
+    process.env.HOME = HOME;
+    rmSync(home, { recursive: true });
+  });
+  const account = os.userInfo();
+  t.mock.method(os, "userInfo", () => ({ ...account, homedir: home }));
+  delete process.env.HOME;
+  mkdirSync(`${home}/.postgresql`);
+  const call = async (root) => {
+    writeFileSync(`${home}/.postgresql/root.crt`, root);
+    const client = new Ql3(`postgres://supervisor@127.0.0.1:${TLS_PORT}/postgres?sslmode=require`, quiet);
+    return client.once(newKey(), () => "sent", { deadlineSeconds: 0 }).finally(() => client.close());
+  };
+  await assert.rejects(call(rootCertificates[0]), /certificate/);
+  assert.equal(await call(readFileSync(TLS_CERTIFICATE)), "sent");
+});
+
+test("pending promises cause a warning, and are stored as before", async () => {
   const pending = new Promise(() => {});
   const circular = [];
   circular.push(circular);
   const cases = [
-    [{ data: null, error: { statusCode: 429 } }, "{data: null, error}"],
-    [{ data: null, error: "throttled", headers: {} }, "{data: null, error}"],
+    [{ data: null, error: "" }], [{ data: null, error: false }],
     [{ data: null, error: null }], [{ data: null }], [{ data: { id: 1 }, error: null }], [{ data: [], error: "partial" }], [{ error: 0.01 }],
     [[1, pending], "an array of pending promises"],
     [[[pending]], "an array of pending promises"],

@@ -1,0 +1,86 @@
+package ql3
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"reflect"
+	"slices"
+)
+
+// ResponseError is wrapped by the error of [OnceJSON] if the action has returned an error response with a nil error.
+// The outcome is then unknown, because only the action can tell what the response proves.
+type ResponseError struct {
+	// Response is the action's value.
+	Response any
+	summary  string
+}
+
+func (e *ResponseError) Error() string {
+	return "the action returned " + e.summary + "; return NotSent or Failed instead"
+}
+
+// These often mean "already deleted" or "already created", so a healthy application may return them.
+var mayMeanDone = []int{http.StatusNotFound, http.StatusConflict, http.StatusGone}
+
+// checkReturned returns an error for an error response, and warns of a value that may be one.
+func checkReturned(ctx context.Context, request Request, value any) error {
+	status := statusOf(value)
+	switch {
+	case isReturnedError(value):
+		return &ResponseError{value, "{data: null, error}"}
+	case slices.Contains(mayMeanDone, status):
+		slog.WarnContext(ctx, "ql3: an error response is stored as a success; return NotSent or Failed instead",
+			"request", request.UID, "item", request.Item, "status", status)
+	case status >= http.StatusBadRequest:
+		return &ResponseError{value, fmt.Sprintf("HTTP %d", status)}
+	case value == false:
+		slog.WarnContext(ctx, "ql3: false is stored as a success; return NotSent or Failed instead", "request", request.UID, "item", request.Item)
+	}
+	return nil
+}
+
+// statusOf is the HTTP status of a response of net/http or of a generated API client, or else 0.
+func statusOf(value any) int {
+	defer func() { _ = recover() }() // The value may be a nil pointer, and its success must still be stored.
+	switch response := value.(type) {
+	case *http.Response:
+		return response.StatusCode
+	case interface{ StatusCode() int }:
+		return response.StatusCode()
+	}
+	return 0
+}
+
+// isReturnedError recognizes {"data": null, "error": ...}, as a map or as a struct with the fields Data and Error.
+func isReturnedError(value any) bool {
+	if object, ok := value.(map[string]any); ok {
+		data, hasData := object["data"]
+		return hasData && data == nil && isSet(reflect.ValueOf(object["error"]))
+	}
+	object := reflect.Indirect(reflect.ValueOf(value))
+	if object.Kind() != reflect.Struct {
+		return false
+	}
+	data := ownField(object, "Data")
+	isNullable := slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice}, data.Kind())
+	return isNullable && data.IsNil() && isSet(ownField(object, "Error"))
+}
+
+// ownField ignores embedded structs, whose pointers may be nil.
+func ownField(object reflect.Value, name string) reflect.Value {
+	if field, ok := object.Type().FieldByName(name); ok && len(field.Index) == 1 {
+		return object.Field(field.Index[0])
+	}
+	return reflect.Value{}
+}
+
+// A json.RawMessage keeps a null as its text.
+func isSet(value reflect.Value) bool {
+	if !value.IsValid() || value.IsZero() {
+		return false
+	}
+	isBytes := value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8
+	return !isBytes || string(value.Bytes()) != "null"
+}
