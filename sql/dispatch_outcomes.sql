@@ -26,4 +26,6 @@ SELECT claim('agreed', 1), over('agreed', 'not_sent'), settle('agreed', 1, 'fail
 -- A failover has lost a release, and the second attempt is stored again.
 SELECT outcome, claim(outcome, 1), settle(outcome, 1, 'failed'), reassert(outcome, 2, outcome), claim(outcome, 3)
   FROM unnest('{succeeded,unknown,failed}'::text[]) AS outcome;
+-- Without a token, the attempt that is shown is the one that a claim answers with.
+SELECT item, look(item) FROM unnest('{succeeded,unknown,failed}'::text[]) AS item;
 DELETE FROM ql3.dispatches WHERE request_uid = 'outcomes';

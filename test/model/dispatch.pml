@@ -42,7 +42,7 @@ byte sent_claim, sent_permit, sent_not_sent, sent_good, sent_unknown;   /* messa
 #ifdef ALONE                    /* one promise at a time, to see that a mutant breaks this very one */
 bit ALONE;
 #else
-bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, known_outcome, probe_waits, provider_has_time;
+bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, known_outcome, probe_waits, provider_has_time, success_wins;
 #endif
 
 #define DEFINITE(f) ((f) != NONE && (f) != UNKNOWN)
@@ -106,6 +106,18 @@ bit one_call, permit_once, only_unsent_frees, unknown_closed, released_stays, kn
 #define CHECKABLE(t) (DUE(t) && !(awaited & BIT(t)))
 #endif
 
+#define DENIED(t) (a[t].overridden == FAILED || a[t].overridden == NOT_SENT)
+#ifdef M_DENIAL_STAYS           /* an override outlasts the success that refutes it */
+#define REFUTED(t, out) false
+#else
+#define REFUTED(t, out) ((out) == SUCCEEDED && DENIED(t))
+#endif
+#ifdef M_OVERRIDE_ONCE          /* an operator cannot record a success that is found later */
+#define MAY_RECORD_SUCCESS(t) (!DEFINITE(a[t].overridden))
+#else
+#define MAY_RECORD_SUCCESS(t) true
+#endif
+
 /* What a claim would answer. The first that holds. */
 #define MAY_INSERT(t) (!(a[t].is && !(a[t].released && BACK(t))) && (!STANDS(OTHER(t)) || ABANDONED(OTHER(t))))
 #define OWN_CLAIMED(t) (STANDS(t) && !FACTS(t))
@@ -161,7 +173,10 @@ inline settle_outcome(t, out, ans) {
   :: a[t].is && DEFINITE(a[t].writer) -> ans = (a[t].writer == out -> RECORDED : CONCLUDED)
   :: a[t].is && !DEFINITE(a[t].writer) && out == UNKNOWN && a[t].released -> ans = CONCLUDED
   :: a[t].is && !DEFINITE(a[t].writer) && !(out == UNKNOWN && a[t].released) -> a[t].writer = out; ans = RECORDED;
-     if :: a[t].released -> a[t].released = false; a[t].contradicted = true :: else fi
+     if :: a[t].released -> a[t].released = false; a[t].contradicted = true :: else fi;
+     if :: REFUTED(t, out) -> a[t].overridden = NONE; a[t].contradicted = true :: else fi;
+     /* Promise: once a new success is stored, no retry is told that the action had no effect. */
+     assert(success_wins || out != SUCCEEDED || !DENIED(t))
 #endif
   fi;
   /* A token that never called cannot close an item that it has lost or never had. */
@@ -345,6 +360,11 @@ proctype Operator() {
 #ifdef M_PRUNE_ROW              /* prune removes a decided attempt and leaves no tombstone */
   atomic { lock == 0 && a[t].is && (FACTS(t) || a[t].released) -> a[t].is = false; a[t].released = false; printf("MSC: pruned\n") }
 #endif
+  /* The operator finds the effect later. The promise is the same. */
+  atomic { lock == 0 && STANDS(t) && (called & BIT(t)) ->
+    if :: MAY_RECORD_SUCCESS(t) -> a[t].overridden = SUCCEEDED :: else fi;
+    printf("MSC: the operator records the success of token %d\n", t);
+    assert(success_wins || !DENIED(t)) }
 }
 
 /* It has checked the provider, and is mistaken only where a stored success can correct it. */

@@ -34,10 +34,12 @@ struct DispatchAct {
 };
 
 int override_attempt(const DispatchAct& of) {
-  if (!agreed(of.consent,
-              fmt::format("record the override {} for attempt {} while its state is {}; this "
-                          "cannot be undone, and the action will not run again",
-                          of.outcome, of.attempt, of.state))) {
+  const char* const finality = of.outcome == "succeeded"
+                                   ? "this cannot be undone"
+                                   : "a success that is found later replaces it";
+  if (!agreed(of.consent, fmt::format("record the override {} for attempt {} while its state is "
+                                      "{}; {}, and the action will not run again",
+                                      of.outcome, of.attempt, of.state, finality))) {
     return done;
   }
   const Parameter parameters[] = {of.attempt, of.state, of.outcome, of.reason};

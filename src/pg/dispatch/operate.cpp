@@ -45,7 +45,9 @@ Datum dispatch_observe(FunctionCallInfo fcinfo) {
     if (with) {
       row = attempt_of_token(name, with->digest);
     } else {
-      row = unreleased_attempt(name);
+      // The attempt that a claim would answer with.
+      row = concluded_attempt(name);
+      if (!row) row = unreleased_attempt(name);
       if (!row) row = latest_attempt(name);
       // An empty result would say that the action never ran.
       if (visible_attempts const mine; row && !mine.has(row->attempt)) mine.require_every();
