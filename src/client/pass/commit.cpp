@@ -21,6 +21,13 @@ constexpr int later_tries = 4;
 constexpr Clock::Length server_lock_wait = Milliseconds(900);
 constexpr Milliseconds locked_job_delay = std::chrono::seconds(3);
 
+// With this SQLSTATE, ql3 names the argument and its limit. The server measures evidence as it
+// prints jsonb, so evidence that has passed the probe's check can still be too large.
+std::string cause_of_refusal(const StoreError& error) {
+  if (error.sqlstate() != "22023") return error.what();
+  return fmt::format("{}: {}", error.what(), error.server().message);
+}
+
 Decision postpone_locked_job() {
   Decision decision;
   decision.delay = locked_job_delay;
@@ -168,7 +175,7 @@ void Pass::conclude(std::vector<Judged*> some) {
         evidence = ascii_text(evidence);  // the database's encoding lacks one of its characters
         return conclude(some);
       }
-      some[0]->decision = after_refusal(error.what());
+      some[0]->decision = after_refusal(cause_of_refusal(error));
     } else {
       for (Judged* const one : some) conclude({one});
     }
