@@ -146,17 +146,18 @@ std::string hint_for(const StoreError& error) {
       if (error.sqlstate() != "42501") break;
       // What release and park look up is granted to observers.
       if (server.message.find("ql3_observe_one") != std::string::npos) {
-        return "give --version, or grant observer";
+        return "give --version, or grant observer, which shows the dispatches of every application";
       }
       if (names_a_view(server.message)) {
         return "The views require the profile observer or operator, which the owner of the "
                "extension "
-               "grants: SELECT ql3.ql3_grant(role, 'observer').";
+               "grants: SELECT ql3.ql3_grant(role, 'observer'). It shows the dispatches of every "
+               "application.";
       }
       if (names_ql3(server.message)) {
         return "The owner of the extension can grant a profile: SELECT ql3.ql3_grant(role, "
                "profile). Supervisors and callers need runtime, reports need observer, and changes "
-               "by hand need operator.";
+               "by hand need operator. The last two show the dispatches of every application.";
       }
       break;
     default: break;

@@ -95,7 +95,9 @@ const Command forget_command(
       add_reason(app, options->reason);
       add_consent_options(app, options->consent);
       add_database_options(app, options->database);
-      app.footer("Example: ql3 forget order-17 --reason 'erasure request' --yes");
+      app.footer(
+          "The audit log keeps the request uid, so this erases no personal data.\n\n"
+          "Example: ql3 forget order-17 --reason 'the order number is reused' --yes");
       return [options] { return forget(*options); };
     });
 
