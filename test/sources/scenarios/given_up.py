@@ -120,8 +120,9 @@ WITHDRAWALS = {
                         "removed": KEYED + "SELECT graphile_worker.remove_job(%(id)s)"},
     "procrastinate": {"aborted": "SELECT procrastinate_cancel_job_v1(%(id)s, true, false)",
                       "replaced": """UPDATE procrastinate_jobs SET queueing_lock = 'sync' WHERE id = %(id)s;
-                                     INSERT INTO procrastinate_jobs (queue_name, task_name, queueing_lock, scheduled_at)
-                                     VALUES ('default', 'job', 'sync', now() + interval '1 day')"""},
+                                     INSERT INTO procrastinate_jobs (queue_name, task_name, args, queueing_lock, scheduled_at)
+                                     SELECT queue_name, task_name, args, 'sync', now() + interval '1 day'
+                                       FROM procrastinate_jobs WHERE id = %(id)s"""},
     "river": {"aborted": "UPDATE river_job SET metadata = jsonb_build_object('cancel_attempted_at', now()) WHERE id = %(id)s"}}
 
 
