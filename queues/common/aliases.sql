@@ -1,7 +1,8 @@
 -- The names that the manual documents, in the queue's schema. Recovery works without them.
 --
 -- A function in a view runs with the reader's privileges. So that SELECT on the alias is enough,
--- it calls a definer function, with a key that only the view can read.
+-- it calls a definer function, with a key that only the view can read. That function is exempt from the
+-- job table's policies, so the view withholds the key from a reader whom they restrict.
 CREATE TABLE IF NOT EXISTS ql3_home.alias_key (key uuid PRIMARY KEY);
 INSERT INTO ql3_home.alias_key
 SELECT gen_random_uuid() WHERE NOT EXISTS (SELECT FROM ql3_home.alias_key);
@@ -10,6 +11,11 @@ CREATE OR REPLACE FUNCTION ql3_home.alias_rows(given uuid) RETURNS SETOF ql3_hom
 LANGUAGE plpgsql STABLE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET enable_material = off SET jit = off AS $$
 BEGIN
+  IF given IS NULL THEN
+    RAISE insufficient_privilege USING
+      MESSAGE = 'row-level security hides some jobs from this role, so it cannot read the view of all running jobs',
+      HINT = 'Read the view as a role that may see every job.';
+  END IF;
   IF NOT EXISTS (SELECT FROM ql3_home.alias_key WHERE key = given) THEN
     RAISE insufficient_privilege USING MESSAGE = 'only the view of the running jobs may call this function';
   END IF;
@@ -18,9 +24,23 @@ END $$;
 
 DO $$
 DECLARE
+  -- The extension looks behind the view only if that has no outer WHERE. The table is found by its name, because a
+  -- dependency would keep a migration from dropping it. Row security without any policy, as graphile-worker's, has no tenants.
   definition constant text := $view$
     CREATE OR REPLACE VIEW %s AS SELECT %s
-      FROM %s((SELECT key FROM %s LIMIT 1))$view$;
+      FROM %s((SELECT key FROM %s WHERE NOT EXISTS (
+                 SELECT FROM pg_class AS jobs
+                   JOIN pg_namespace AS n ON n.oid = relnamespace
+                   JOIN pg_policy ON polrelid = jobs.oid
+                  CROSS JOIN LATERAL (
+                          SELECT polcmd IN ('r', '*') AND EXISTS (
+                                   SELECT FROM unnest(polroles) AS named
+                                    WHERE pg_has_role(nullif(named, 0), 'USAGE') IS NOT FALSE)) AS policy (applies)
+                  WHERE nspname = %L AND relname = %L AND row_security_active(jobs.oid)
+                  GROUP BY jobs.oid
+                 HAVING (bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') FILTER (WHERE applies)
+                         AND bool_and(polpermissive) FILTER (WHERE applies)) IS NOT TRUE)
+                LIMIT 1))$view$;
   columns text := '*';
 BEGIN
   -- Revisions 1 and 2 exposed the queue's own types, which blocks a migration of those types. They
@@ -41,7 +61,7 @@ BEGIN
      WHERE new.attrelid = 'ql3_home.source'::regclass;
   END;
   EXECUTE format(definition, 'ql3_queue.source', columns, 'ql3_home.alias_rows',
-                 'ql3_home.alias_key');
+                 'ql3_home.alias_key', ql3_given.schema(), ql3_given.table_name());
 END $$;
 
 CREATE OR REPLACE FUNCTION ql3_queue.requeue(

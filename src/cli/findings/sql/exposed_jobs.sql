@@ -19,6 +19,9 @@ WITH RECURSIVE given (source, schemas, prefix, names) AS (VALUES @given@
          LATERAL (SELECT ours.relacl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = ours.oid) AS lists (acl),
          aclexplode(acl)
    WHERE jobs.relrowsecurity AND privilege_type = 'SELECT' AND grantee <> ours.relowner
+     -- From revision 14, the alias view itself refuses a reader whom a policy restricts.
+     AND NOT (ours.relkind = 'v' AND EXISTS (SELECT FROM pg_policy WHERE polrelid = jobs.oid)
+              AND strpos(pg_get_viewdef(ours.oid), 'row_security_active(') > 0)
 ), restricted AS MATERIALIZED (
   -- A role without a privilege on the job table is no tenant. It has got its grant on purpose, as for monitoring.
   SELECT g.*, r.rolname
