@@ -65,8 +65,8 @@ $app->boot();
 if ($argv[1] === 'install') {
     // The migration that "artisan queue:table" writes.
     $stub = file_get_contents('Illuminate/Queue/Console/stubs/jobs.stub', use_include_path: true);
-    eval('?>' . strtr($stub, ['{{tableClassName}}' => 'Jobs', '{{table}}' => 'jobs']));
-    (new CreateJobsTable())->up();
+    $migration = eval('?>' . strtr($stub, ['{{tableClassName}}' => 'Jobs', '{{table}}' => 'jobs']));
+    ($migration ?? new CreateJobsTable())->up();  // Release 8 names its class.
 }
 foreach (array_slice($argv, 2) as $name) {
     $app['queue']->push(getenv('LOCK_SECONDS') ? new Exclusive($name) : new Hold($name));

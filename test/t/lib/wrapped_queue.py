@@ -6,6 +6,7 @@ it appends the name to JOB.done and ends.
 """
 
 import functools
+import os
 import shutil
 import subprocess
 import sys
@@ -16,7 +17,7 @@ from tap import ROOT
 from wrapped import ENVIRONMENT, PROGRAM, SCRATCH
 
 QUEUES = ("graphile_worker", "pg_boss", "procrastinate", "river")
-INSTALLED = Path(ROOT, "build/queues")
+INSTALLED = Path(os.environ.get("QL3_QUEUES", f"{ROOT}/build/queues"))  # test/t/queue_newest names another folder
 SOURCES = Path(ROOT, "test/t/data/run")
 
 
@@ -30,7 +31,8 @@ def worker_command(queue):
     if queue == "procrastinate":
         return ["env", f"PYTHONPATH={INSTALLED / queue}", "python3", folder / "procrastinate_worker.py"]
     if queue == "river":
-        module, built = Path(ROOT, "test/queues/river"), SCRATCH / "river-worker"
+        module = INSTALLED / queue if (INSTALLED / queue / "go.mod").exists() else Path(ROOT, "test/queues/river")
+        built = SCRATCH / "river-worker"
         inputs = " ".join(path.read_text() for path in (SOURCES / "river.go", module / "go.mod", INSTALLED / "go/installed"))
         subprocess.run([f"{ROOT}/test/tools/cached", built, inputs.strip(),
                         INSTALLED / "go/go/bin/go", "build", "-trimpath", "-o", built / "worker", SOURCES / "river.go"],
