@@ -1,5 +1,5 @@
 -- Adds to table.sql.
 
--- A requeued job may wait for a lock, or for the delay of the user's --requeue.
+-- A requeued job waits until the locks of its dead worker have expired.
 CREATE VIEW ql3_inline.next_start AS
 SELECT to_timestamp(available_at) FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND reserved_at IS NULL;

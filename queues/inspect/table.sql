@@ -4,6 +4,10 @@
 CREATE VIEW ql3_inline.waiting AS
 SELECT queue, count(*), min(due) FROM ql3_inline.waiting_rows AS j WHERE due <= now() GROUP BY queue;
 
+-- NULL may mean "at once" or "never", so these jobs do not count as due.
+CREATE VIEW ql3_inline.undated AS
+SELECT count(*) FROM ql3_inline.waiting_rows AS j WHERE due IS NULL;
+
 -- The application's fetch may limit the running jobs.
 CREATE VIEW ql3_inline.hidden_limits AS
 SELECT DISTINCT queue FROM ql3_inline.running_rows AS j;

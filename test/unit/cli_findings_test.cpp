@@ -1,6 +1,7 @@
 // The findings about workers, jobs, dispatches and the setup, from plain facts.
 #include <gtest/gtest.h>
 
+#include "cli/findings/custom_source.hpp"
 #include "cli/findings/deploys.hpp"
 #include "cli/findings/dispatches.hpp"
 #include "cli/findings/jobs.hpp"
@@ -242,9 +243,9 @@ TEST(SetupFindings, CustomSourceIsProtectedOnlyByAVerifyingProbe) {
   Supervision supervision;
   supervision.verdicts.resize(2);
   EXPECT_EQ(check_names(examine_custom_source("mail", supervision, nullptr, false)),
-            CheckNames{"warn custom_source"});
+            CheckNames{"ok custom_source"});
   for (WorkerVerdict& verdict : supervision.verdicts) verdict.is_verified = true;
-  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, nullptr, false)),
+  EXPECT_EQ(check_names(examine_custom_source("mail", supervision, nullptr, true)),
             (CheckNames{"warn custom_source", "ok protected_by_probe"}));
 }
 

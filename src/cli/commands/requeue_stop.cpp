@@ -8,6 +8,7 @@
 
 #include "cli/base/exit_code.hpp"
 #include "cli/base/log.hpp"
+#include "cli/oncall/history.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
 #include "cli/base/output.hpp"
@@ -75,6 +76,7 @@ void print_stop_result(const oncall::Job& job, const oncall::StopReply& reply,
       meaning = (reply.result == "stopped" ? meaning + ": " : "") + rejection_text(*delayed);
     }
   }
+  if (reply.result == "requeued") oncall::log_next_start(options.kind, job.id);
   if (!options.database.json) {
     fmt::print("{} {}{}\n", printable(job.id), printable(reply.result),
                meaning.empty() ? "" : ": " + meaning);

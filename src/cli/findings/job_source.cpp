@@ -1,10 +1,31 @@
 #include "cli/findings/job_source.hpp"
 
+#include <fmt/format.h>
+
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/stores/extension_store.hpp"
+#include "cli/oncall/unmirrored.hpp"
+#include "cli/presets/quoting.hpp"
 #include "client/input/primary_dsn.hpp"
 
 namespace ql3::cli::findings {
+
+namespace {
+
+// A shutdown, a stop for another job and a silent worker do not show that the job is at fault.
+constexpr const char* recent_crashes_query = R"sql(
+  SELECT id, (pg_catalog.date_part('epoch', lost_at) * 1000)::bigint,
+         (pg_catalog.date_part('epoch', judged_at) * 1000)::bigint
+    FROM (SELECT kind, id, lost_at, owner, verdict, result, judged_at, evidence
+            FROM {} LIMIT 10000) AS recent
+   WHERE kind = {} AND verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
+     AND judged_at > pg_catalog.statement_timestamp() - interval '1 hour'
+     AND pg_catalog.isfinite(lost_at) AND evidence ->> 'shutdown'::text IS NULL
+     AND (evidence ->> 'ended'::text IN ('presumed', 'expired')) IS NOT TRUE
+     AND (evidence -> 'stopped_for'::text ? id::text) IS NOT FALSE
+   ORDER BY judged_at)sql";
+
+}  // namespace
 
 JobSource::JobSource(Connection* control, oncall::QueueFacts& facts)
     : control_(control), facts_(facts), queue_(input::reading_the_primary(facts.options())) {}
@@ -77,6 +98,26 @@ std::optional<oncall::CrashLoop> JobSource::crash_loop(const std::string& kind) 
   // No limit ends the loop of a retaken job, so the finding names that one.
   const std::int64_t jobs = std::ssize(retaken) + (counted ? counted->jobs : 0);
   return oncall::CrashLoop{retaken.front().id, retaken.front().lost_workers, {}, jobs, 0, true};
+}
+
+std::vector<std::string> JobSource::successive_crashes(const std::string& kind) {
+  const std::string its_kind = presets::sql_literal(kind);
+  std::vector<oncall::Row> rows;
+  if (const auto found = shared_.find(kind); found != shared_.end()) {
+    rows = found->second.read_logs(fmt::format(recent_crashes_query, "@history@", its_kind), {});
+  } else if (control_ != nullptr && oncall::can_read_history(*control_)) {
+    rows = oncall::fetch(
+        *control_, fmt::format(recent_crashes_query, oncall::history_of(*control_), its_kind));
+  }
+  // A job that was already running at the previous crash cannot be that job's retry.
+  std::vector<std::string> ids;
+  std::int64_t previous_end = 0;
+  for (const oncall::Row& row : rows) {
+    if (row.number(1) < previous_end) continue;
+    ids.push_back(row[0]);
+    previous_end = row.number(2);
+  }
+  return ids;
 }
 
 }  // namespace ql3::cli::findings

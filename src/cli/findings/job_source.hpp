@@ -20,6 +20,8 @@ class JobSource {
 
   std::optional<oncall::Job> find(const std::string& kind, const std::string& id);
   std::optional<oncall::CrashLoop> crash_loop(const std::string& kind);
+  // The jobs whose workers have crashed one after another in the last hour, oldest first.
+  std::vector<std::string> successive_crashes(const std::string& kind);
   std::vector<oncall::DelayedJob> delayed_jobs(const std::string& kind) {
     return oncall::read_delayed_jobs(&facts_, kind);
   }

@@ -20,4 +20,8 @@ std::vector<Finding> examine_job_groups(const JobExamination& given);
 // Adds examples to those, and looks for long jobs and crash loops. Throws StoreError.
 std::vector<Finding> examine_jobs(const JobExamination& given, JobSource& source);
 
+// For a table with only --fail. A retry is a new row there, so no limit of deaths ends a crash
+// loop. Throws StoreError.
+std::vector<Finding> examine_crashes(const std::string& kind, JobSource& source);
+
 }  // namespace ql3::cli::findings

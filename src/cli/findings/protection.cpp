@@ -166,6 +166,14 @@ Finding protection_of(const Wrapper& wrapper, const Fleet& fleet, Proof proof) {
   finding.assumptions = {assumption};
   if (proof == Proof::marked_row)
     finding.assumptions.emplace_back("a worker runs the jobs it marks");
+  // Neither an application's own sweep nor a resume with only a SELECT can be seen.
+  if (fleet.is_own_table) {
+    for (const char* const each : {"any timeout of your own exceeds the longest job",
+                                   "a worker updates a running row before resuming it"}) {
+      finding.assumptions.emplace_back(each);
+      finding.text += fmt::format("; this assumes that {}", each);
+    }
+  }
   if (wrapper.presume_after) return finding;
   const std::string freezing =
       fmt::format("; it runs under the lease, so it is frozen after {} without the database",

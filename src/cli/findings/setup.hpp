@@ -30,14 +30,15 @@ struct RecoveryFacts {
   bool has_control = false;
   bool is_in_control = false;  // the counts are the control database's, and not a watcher's
   bool is_damaged = false;     // which examine_preset() reports
+  bool needs_probe = false;    // its view names no worker that a built-in probe could check
 };
 
 std::vector<Finding> examine_recovery(const std::string& kind, const oncall::KindCounts& counts,
                                       const Supervision& supervision, RecoveryFacts facts);
 
-std::vector<Finding> examine_custom_source(const std::string& kind, const Supervision& supervision,
-                                           const oncall::KindCounts* counts,
-                                           bool needs_waiting_jobs);
+// Adds to each protected worker's text that its queue's recovery is paused or not running.
+void qualify_protection(std::span<Finding> findings,
+                        const std::map<std::string, oncall::KindCounts*>& counts);
 
 std::vector<Finding> examine_notifier(const std::map<std::string, Supervision>& supervision,
                                       std::span<const Session> sessions);

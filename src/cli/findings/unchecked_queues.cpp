@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/base/remedy.hpp"
+#include "cli/presets/unsupported.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {
@@ -38,6 +39,20 @@ Finding not_set_up_finding(inspect::QueueReader& reader, const presets::Queue& q
                         .of(kind));
   }
   return advisory(failure("not_set_up", "ql3 is not set up for this queue", fix).of(kind));
+}
+
+Finding no_queue_finding(Connection& connection, bool has_table) {
+  const std::string unsupported =
+      has_table ? "" : presets::find_unsupported_table(connection, {}, {});
+  if (!unsupported.empty()) {
+    return failure(
+        "no_queue", unsupported,
+        "upgrade the library, or run " + printed_command("setup", "--table NAME OPTIONS"));
+  }
+  return failure(
+      "no_queue",
+      has_table ? "no queue is set up for this role" : "no queue was found in this database",
+      "run " + printed_command("setup") + ", which suggests the options for a table of your own");
 }
 
 // Only a warning, because a framework's migrations create job tables that many teams never use.

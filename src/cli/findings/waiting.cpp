@@ -81,6 +81,16 @@ Finding blocked_of(const std::string& kind, const inspect::WaitingGroup& group) 
   return blocked;
 }
 
+Finding undated_of(const std::string& kind, std::int64_t jobs) {
+  return warning("no_due_time",
+                 fmt::format("{} no due time, so ql3 cannot tell whether a worker is missing",
+                             oncall::counted(jobs, "waiting job") + (jobs == 1 ? " has" : " have")),
+                 "if such a job is never to run, exclude it with --waiting; if it may run at once, "
+                 "run " +
+                     setup_command(kind, "--due \"coalesce(COLUMN, CREATION_TIME)\""))
+      .of(kind);
+}
+
 // Whether a worker from before that time is still there, and so may have the earlier run.
 bool has_older_worker(const Fleet& fleet, std::span<const Session> sessions, double age) {
   const auto is_older_wrapper = [&](const Wrapper& each) { return each.is_live && each.age > age; };
@@ -120,6 +130,7 @@ std::vector<Finding> examine_waiting(const presets::Queue& queue, const inspect:
   }
   if (waiting.stranded.jobs > 0) found.push_back(stranded_of(queue, waiting));
   if (waiting.blocked.jobs > 0) found.push_back(blocked_of(kind, waiting.blocked));
+  if (waiting.undated > 0) found.push_back(undated_of(kind, waiting.undated));
   if (!waiting.is_defined && waiting.limit > 0 && !oncall::only_fails_jobs(queue)) {
     found.push_back(
         warning("waiting_unchecked", "waiting jobs are not checked", due_option_fix(queue))

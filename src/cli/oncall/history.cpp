@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cli/base/log.hpp"
+#include "cli/base/output.hpp"
 #include "cli/oncall/given_up.hpp"
 #include "cli/oncall/job_details.hpp"
 #include "cli/oncall/postponed.hpp"
@@ -68,16 +70,18 @@ SELECT to_char(due AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') AS due_at,
        ceil(date_part('epoch', due - statement_timestamp())) AS seconds_left
   FROM ({}) AS job (due) WHERE due > statement_timestamp())";
 
-// A clause for a job that is not due yet. Empty if it is, or if its preset cannot tell.
-std::string next_start_text(QueueFacts& facts, const std::string& kind, const std::string& id) {
+// "due in 1 min 20 s, at TIME". Empty if the job is due, or if its preset cannot tell.
+std::string next_start_text(const std::string& kind, const std::string& id) {
+  QueueFacts* const facts = queue_facts();
+  if (facts == nullptr) return {};
   std::string text;
-  facts.read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
+  facts->read_queue(kind, [&](inspect::QueueReader& reader, const presets::Queue& queue) {
     const std::string view = inspect::QueueReader::section(queue, "next_start");
     if (view.empty()) return;
     const std::string ids = presets::sql_literal(array_parameter(std::vector{id}));
     for (const nlohmann::json& row :
          reader.rows(queue, fmt::format(next_start_query, view), {{"ids", ids}})) {
-      text = fmt::format(", which is due in {}, at {} UTC",
+      text = fmt::format("due in {}, at {} UTC",
                          duration_text(inspect::number_of(row, "seconds_left").value_or(0)),
                          inspect::text_of(row, "due_at"));
     }
@@ -86,6 +90,11 @@ std::string next_start_text(QueueFacts& facts, const std::string& kind, const st
 }
 
 }  // namespace
+
+void log_next_start(const std::string& kind, const std::string& id) {
+  const std::string due = next_start_text(kind, id);
+  if (!due.empty()) log::info("job {} is {}", printable(id), due);
+}
 
 std::optional<Recovery> last_recovery(JobStore& store, const std::string& id) {
   if (!store.can_read_logs()) return std::nullopt;
@@ -160,7 +169,9 @@ std::string summary_of_unlisted(JobStore& store, const std::string& id) {
   if (const auto left =
           facts != nullptr ? facts->unfinished(store.kind(), {&id, 1}) : std::nullopt) {
     fate = left->empty() ? "It has since finished, failed or been removed"
-                         : "It awaits its next attempt" + next_start_text(*facts, store.kind(), id);
+                         : "It awaits its next attempt";
+    const std::string due = left->empty() ? "" : next_start_text(store.kind(), id);
+    if (!due.empty()) fate += ", which is " + due;
   }
   return fmt::format("Job {} was recovered {}. {}.", id, last->text(), fate);
 }

@@ -25,6 +25,9 @@ std::optional<Recovery> last_recovery(JobStore& store, const std::string& id);
 // Newest first. Only recent history is read, so the cost does not grow with it.
 std::vector<Recovery> latest_recoveries(std::span<JobStore* const> stores, std::size_t limit);
 
+// For a job that was just requeued: says when it is due, if its preset makes it wait.
+void log_next_start(const std::string& kind, const std::string& id);
+
 // Tells a job that ql3 has requeued or failed from one that it does not know.
 std::string summary_of_unlisted(JobStore& store, const std::string& id);
 

@@ -9,6 +9,7 @@
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/catalog.hpp"
 #include "cli/presets/table/guess.hpp"
+#include "cli/presets/unsupported.hpp"
 #include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
 
@@ -52,6 +53,11 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const Refusa
                      {fmt::format("found no queue that this role may watch in {}", place),
                       fmt::format("To watch {}.", refusal.text), ""},
                      no_queue_word);
+  }
+  const std::string unsupported =
+      presets::find_unsupported_table(queue, request.queue.preset, request.queue.schema);
+  if (!unsupported.empty() && (request.kinds.empty() || kinds_hint(queue).empty())) {
+    throw StoreError("55000", {unsupported, "", presets::unsupported_hint}, no_queue_word);
   }
   const std::string& schema = request.queue.schema;
   const std::string schemas =

@@ -14,3 +14,22 @@ def by_columns(site):
     if site.kind in OTHER_COLUMNS:
         site.db.rows(f"ALTER TABLE {OTHER_COLUMNS[site.kind]}")
         site.ok(site.start(PROGRAM, "watch", "--dry-run").expect("found no queue"), "a table of that name with other columns is not")
+
+
+# What an unsupported release lacks.
+OLD_RELEASES = {"graphile_worker": "ALTER TABLE graphile_worker._private_jobs RENAME TO old_jobs",
+                "pgqueuer": "ALTER TABLE pgqueuer DROP heartbeat CASCADE",
+                "procrastinate": "ALTER TABLE procrastinate_jobs DROP worker_id CASCADE"}
+
+
+@scenario(only(*OLD_RELEASES, because="these cover the three ways of detection"), only("no_watcher", because="nothing is set up"),
+          ci="all", no_watcher=True)
+def unsupported_release(site):
+    site.db.rows(OLD_RELEASES[site.kind])
+    commands = ("setup", "--yes"), ("setup", "--yes", "--preset", site.source.preset), ("doctor",)
+    for words in commands:
+        said = site.ql3(*words, codes=(1, 3))
+        site.ok("not of a release that ql3 supports" in said and "migrations" not in said, f"{' '.join(words)} gives that reason", said)
+    site.db.rows("DROP SCHEMA IF EXISTS public, graphile_worker CASCADE; CREATE SCHEMA shop;"
+                 "CREATE TABLE shop.job (id int); CREATE TABLE shop.jobs (id int)")
+    site.has(site.ql3("setup", "--yes", codes=(3,)), "found no queue", "a table with a common name is not taken for the library's")

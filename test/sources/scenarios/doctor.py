@@ -236,3 +236,31 @@ def crash_loop_ends_with_its_job(site):
     site.finish("deadly")
     site.ok("crash loop" not in site.ql3("status"), "it ends when the job has finished")
     site.has(site.ql3("explain", site.kind, site.ids["deadly"]), "has since finished", "explain tells what became of the job")
+
+
+@scenario(only("tasks", because="the libraries always store a due time"), no_watcher=True)
+def waiting_job_has_no_due_time(site):
+    def warning():
+        return [each["text"] for each in site.json("doctor", codes=(0, 1))["findings"] if each["check"] == "no_due_time"]
+
+    site.outcome.excused.add("running_never_matched")
+    supervise(site)
+    site.add("dated", "undated", "held back")
+    site.same(warning(), [], "jobs with a due time are no warning")
+    site.sql("""ALTER TABLE tasks ALTER run_at DROP NOT NULL; UPDATE tasks SET run_at = NULL WHERE name <> 'dated';
+                UPDATE tasks SET priority = -1 WHERE name = 'held back'""")
+    site.has(warning()[0], "1 waiting job has no due time", "one without is")
+    site.same(site.json("status", codes=(0, 1))["jobs"][0]["waiting"], 1, "and does not count as due")
+    site.attach("--due", "coalesce(run_at, '2020-01-01')", *["--install-only"] * (site.mode != "supervise"))
+    site.same([warning(), "waiting" in failures(site)], [[], True], "with the advice, it is due")
+
+
+@scenario(only("tasks", "tasks_no_trigger", "river", because="a library's preset has notes of its own"), only("no_watcher", because="it is a text"),
+          ci="all", no_watcher=True)
+def own_sweep_and_resume_are_assumptions(site):
+    said = site.ql3("setup", "--yes", *site.source.watch_options)
+    site.set_up()
+    site.await_renewal(site.hold("worker", "job"))
+    verdict = until(lambda: (text := site.ql3("doctor", codes=(0, 1))) and "This assumes" in text and text, "a protected worker")
+    site.same(["sweep of your own" in said, "Resuming:" in said, "timeout of your own" in verdict, "before resuming" in verdict],
+              [site.kind == "tasks"] * 4, "the setup and doctor state them only for --table")

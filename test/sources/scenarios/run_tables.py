@@ -123,3 +123,30 @@ def busy_worker_and_none(site):
     site.finish("long", "next")
     worker.kill()
     site.ok(until(lambda: "no_worker" in checks(site, "warn"), "the warning", pause=1), "doctor warns when the last worker has gone")
+
+
+@scenario(own_table, no_watcher=True)
+def retries_as_new_rows_keep_crashing(site):
+    def begin(job):
+        worker = SessionWorker(site)
+        site.add(job)
+        worker.take(job)
+        return worker
+
+    site.supervise()
+    site.attach("--requeue", "", "--fail-when", "", *["--install-only"] * (site.mode != "supervise"))
+    together = [begin(f"together {number}") for number in range(5)]
+    for worker in together:
+        worker.die()
+    for job in site.ids:
+        site.await_state(job, "failed")
+    for number in range(4):
+        site.ok("repeated_crashes" not in checks(site, "warn"), f"simultaneous deaths and {number} later ones are no warning")
+        begin(f"retry {number}").die()
+        site.await_state(f"retry {number}", "failed")
+    site.has(until(lambda: checks(site, "warn").get("repeated_crashes"), "the warning")["text"], "5 have crashed", "five in succession are")
+    if site.mode == "no_watcher":
+        for evidence in '{"shutdown": true}', '{"ended": "presumed"}':
+            [history] = site.db.rows("SELECT oid::regclass::text FROM pg_class WHERE relname = 'ql3_watch_history' AND relkind = 'r'")[0]
+            site.db.rows(f"UPDATE {history} SET evidence = evidence - 'shutdown' || %s WHERE id = %s", evidence, site.ids["retry 1"])
+            site.ok("repeated_crashes" not in checks(site, "warn"), f"a death with {evidence} does not count")

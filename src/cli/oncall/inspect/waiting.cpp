@@ -129,6 +129,13 @@ WaitingGroup read_blocked(QueueReader& reader, const presets::Queue& queue) {
                                 blocked));
 }
 
+std::int64_t count_undated(QueueReader& reader, const presets::Queue& queue) {
+  const std::string undated = QueueReader::section(queue, "undated");
+  if (undated.empty()) return 0;
+  const std::string query = fmt::format("SELECT ({}) AS jobs", undated);
+  return number_of(reader.rows(queue, query).at(0), "jobs").value_or(0);
+}
+
 void mark_busy_queues(QueueReader& reader, const presets::Queue& queue, Waiting& waiting) {
   if (queue.installed_revision == 0) return;
   for (const nlohmann::json& row :
@@ -149,6 +156,7 @@ Waiting read_waiting(QueueReader& reader, const presets::Queue& queue,
   waiting.blocked = read_blocked(reader, queue);
   waiting.is_defined = has_waiting_rule(queue);
   if (!waiting.is_defined) return waiting;
+  if (max_wait) waiting.undated = count_undated(reader, queue);
 
   const bool has_notes = max_wait && reader.has_table(queue, "takers");
   std::string noted = "false";

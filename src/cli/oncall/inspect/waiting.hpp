@@ -28,6 +28,7 @@ struct Waiting {
   bool is_defined = false;  // false for a table without --waiting
   std::int64_t limit = 0;   // in seconds
   WaitingGroup all;
+  std::int64_t undated = 0;  // waiting jobs whose due time is NULL, which `all` leaves out
   // The queues in which a job has waited for the limit, and none was taken in that time.
   std::vector<WaitingGroup> stalled;
   StallDoubt doubt = StallDoubt::none;

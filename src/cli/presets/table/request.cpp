@@ -17,6 +17,7 @@
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "cli/presets/table/virtual_columns.hpp"
+#include "cli/presets/unsupported.hpp"
 #include "client/input/names.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
@@ -47,6 +48,8 @@ bool is_reserved_kind(const std::string& kind) {
 TableName declared_table(Connection& connection, const Preset& preset, const std::string& schema) {
   const std::optional<Queue> queue = choose_queue(detect_queues(connection, preset), schema);
   if (!queue || !queue->has_columns) {
+    const std::string unsupported = find_unsupported_table(connection, preset.name, schema);
+    if (!unsupported.empty()) throw StoreError("55000", {unsupported, "", unsupported_hint});
     throw StoreError(
         "55000",
         {fmt::format("there is no table {} with the columns of {}", preset.table, preset.releases),
