@@ -106,7 +106,7 @@ def job_waits_after_more_shutdowns(site):
     deploy(site, "first")
     # The wait after the sixth is at least five minutes, so the scenario does not race with it.
     site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 5")
-    waits = site.kind in postponed.START_COLUMNS
+    waits = site.kind in postponed.START_COLUMNS and site.kind != "pgqueuer"  # which keeps its order
     others = ("fresh",) if waits and site.source.has_slots else ()
     sixth = signalled(site, "sixth", "long", *others)
     # A wrapper that stays must do the requeue, because one that exits may not log it.
@@ -136,13 +136,26 @@ def job_waits_after_more_shutdowns(site):
         site.has(site.ql3("status"), "liveness check", "which names the likely cause")
         site.same(postponed.results(site, "--yes"), {site.ids["long"]: "requeued"}, "the command ends that wait too")
     else:
-        site.ok("postponed" not in explanation, "this source has no start time to set", explanation)
+        site.ok("postponed" not in explanation, "this source does not wait", explanation)
     site.hold("last", "long")
     site.finish("long", *others, "kept")
     site.same([counts(site)[0], site.starts("kept")], [0, ["survivor"]], "all jobs finish, and none has a death")
 
 
-@scenario(only("pgqueuer", "delayed_job", because="a library's backoff would need real time"), ci=["pgqueuer"], no_watcher=True)
+@scenario(only("pgqueuer", because="the other sources either wait, or have no start time"), no_watcher=True)
+def deploys_keep_the_order(site):
+    site.supervise()
+    site.hold("survivor", "kept")
+    deploy(site, "first")
+    site.db.rows(f"UPDATE {site.own('deaths')} SET shutdowns = 5")
+    deploy(site, "sixth")
+    site.add("later")
+    site.work("last")
+    until(lambda: "last" in site.starts("long") + site.starts("later"), "a start")
+    site.same([site.starts("long")[-1], site.starts("later")], ["last", []], "no later job overtakes one that deploys have interrupted")
+
+
+@scenario(only("delayed_job", because="a library's backoff would need real time"), no_watcher=True)
 def wait_hides_no_crash_loop(site):
     site.supervise(attach=("--max-deaths", "9"))
     spread.control_delays(site, "0", "0")

@@ -151,6 +151,10 @@ in_one_mode = only("supervise", because="no supervisor takes part")
 in_any_source = only("tasks", because="this rule does not depend on the source")
 
 
+def refuses_takes(source, _):
+    return "Laravel fails a job whose reservation is refused" if source.kind == "laravel" else None
+
+
 def late_run(site, *endings):
     """The wrapper is held until the late run has ended, so that the worker meets the fence before its stop."""
     site.supervise()
@@ -162,6 +166,9 @@ def late_run(site, *endings):
     second = site.hold("second", "job")
     send(second.tree()[2:], signal.SIGSTOP)
     site.add("next")
+    takes_next = site.kind == "laravel"
+    if takes_next:
+        (site.folder / "next.finish").touch()
     for ending in endings:
         (site.folder / f"job.{ending}").touch()
 
@@ -169,12 +176,15 @@ def late_run(site, *endings):
     refusal = until(lambda: re.search(f"ERROR: +worker {tag} .*\n.*DETAIL:.*", Path(site.server.log).read_text(encoding="utf-8")),
                     "the end of the late run")
     site.has(refusal[0], "because an operator requeued it", "the server's log has the worker and the reason")
+    if takes_next:
+        site.await_state("next", "done")
     send(keeper, signal.SIGCONT)
     site.ok(first.wait(DEADLINE) != 0, "the wrapper exits with a failure, so that its manager restarts it")
     for ending in endings:
         (site.folder / f"job.{ending}").unlink()
     site.same((site.state("job"), site.listed("job", "incarnation"), site.starts("next")),
-              ("running", (site.incarnation(second, "id"),), []), "the job is still that of the second run, and no other was taken")
+              ("running", (site.incarnation(second, "id"),), ["first"] * takes_next),
+              "the job is still that of the second run, and only Laravel's worker has run another")
     (site.folder / "next.finish").touch()
     others_run_again(site, others)
     second.kill()
@@ -182,9 +192,15 @@ def late_run(site, *endings):
             "the job comes back when the second worker dies")
 
 
-@scenario(needs_trigger, ci=["river"], no_watcher=True)
+@scenario(needs_trigger, refuses_takes, ci=["river"], no_watcher=True)
 def late_run_succeeds(site):
     late_run(site, "finish")
+
+
+@scenario(only("laravel", because="the other sources refuse the take"), no_watcher=True)
+def fenced_worker_fails_no_waiting_job(site):
+    late_run(site, "finish")
+    site.ok(not (site.folder / "next.failed").exists(), "failed() was not called")
 
 
 @scenario(needs_trigger, lambda source, _: "the test's worker cannot fail a job" if hasattr(source, "take") else None, ci=["procrastinate"], no_watcher=True)
@@ -253,7 +269,7 @@ def unfenced_job_runs_twice(site):
               "the worker is not stopped, and the finding ends with the job")
 
 
-@scenario(needs_trigger, in_one_mode, ci=["graphile_worker", "pg_boss", "tasks"])
+@scenario(needs_trigger, refuses_takes, in_one_mode, ci=["graphile_worker", "pg_boss", "tasks"])
 def late_writes_are_refused(site):
     install(site)
     site.db.rows("CREATE TABLE public.results (job text)")
@@ -296,7 +312,7 @@ def write_waits_for_the_requeue(site):
         crashes(site, worker, suffix=level)
 
 
-@scenario(only_tables, in_one_mode, ci=["tasks"])
+@scenario(only_tables, refuses_takes, in_one_mode, ci=["tasks"])
 def fence_outlasts_an_old_snapshot(site):
     install(site)
     site.add("new")
@@ -312,7 +328,7 @@ def fence_outlasts_an_old_snapshot(site):
     crashes(site, other, suffix=" of another")
 
 
-@scenario(only_tables, in_one_mode, ci=["tasks"])
+@scenario(only_tables, refuses_takes, in_one_mode, ci=["tasks"])
 def fence_follows_a_pooled_session(site):
     install(site)
     worker, pooled = late_worker(site), Late(site)
@@ -360,7 +376,7 @@ def editor_is_left_alone(site):
     crashes(site, taker, suffix=" of the taker")
 
 
-@scenario(needs_trigger, ci=["oban"], no_watcher=True)
+@scenario(needs_trigger, refuses_takes, ci=["oban"], no_watcher=True)
 def presumed_worker_takes_no_job(site):
     site.supervise()
     worker = busy_session(site)
@@ -430,7 +446,7 @@ def fence_of_1_4_0(site):
     site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the job does not block the worker's fetches")
 
 
-@scenario(needs_trigger, in_old_releases, in_one_mode, ci=["river"], extended=True)
+@scenario(needs_trigger, refuses_takes, in_old_releases, in_one_mode, ci=["river"], extended=True)
 def second_requeue_replaces_an_old_fence(site):
     site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
     worker = late_worker(site)

@@ -43,6 +43,7 @@ def replaced_job_is_no_timeout(site):
     site.supervise()
     site.add("replaced", "removed", "last")
     site.sql("UPDATE graphile_worker._private_jobs SET key = payload ->> 'job', max_attempts = 2")
+    site.sql("""SELECT graphile_worker.add_job('job', '{"job": "last"}', job_key := 'last', max_attempts := 2)""")  # updates it
     site.await_renewal(site.hold("first", "replaced", "removed", "last"))
     site.sql("""SELECT graphile_worker.add_job('job', job_key := 'replaced', run_at := now() + interval '1 day');
                 SELECT graphile_worker.remove_job('removed')""")
@@ -50,7 +51,7 @@ def replaced_job_is_no_timeout(site):
     site.sql(RESCUE[site.kind], id=site.ids["last"])
     site.hold("second", "last")
     found = checks(site, "fail").get("runs_twice", {})
-    site.ok(f"job {site.ids['last']} again" in found.get("text", "") and not found["subject"], "a timeout before the last attempt still fails", str(found))
+    site.ok(f"job {site.ids['last']} again" in found.get("text", "") and not found["subject"], "the timeout of an updated job still fails", str(found))
 
 
 # For tables without a trigger, as SET lists: what a take stores besides the statement of sessions.py, and the due time of a retry.

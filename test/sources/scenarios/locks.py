@@ -2,9 +2,10 @@
 
 import re
 import shlex
+import time
 from pathlib import Path
 
-from suite import only, scenario
+from suite import only, scenario, until
 from suite.sessions import SessionWorker
 from tap import ROOT
 
@@ -23,6 +24,9 @@ OTHER_LOCKS = {
     "expired_lock": (OVERLAP + r"App\expired_lock:9", -1),
     "no_expire_after": (OVERLAP + r"App\no_expire_after:9", 86401),
     "beyond_retry_until": (OVERLAP + r"App\beyond_retry_until:9", 600)}
+# What these jobs' classes add to the payload.
+LIMITS = {"beyond_retry_until": f"'retryUntil', {NOW} + 300", "ends_soon": f"'retryUntil', {NOW} + 80", "ends_late": f"'retryUntil', {NOW} + 2000",
+          "one_try": "'maxTries', 1", "two_tries": "'maxTries', 2", "any_tries": "'maxTries', 0"}
 
 
 def lock(site, key, seconds):
@@ -39,8 +43,8 @@ def reserve(site, *jobs, commands=None):
         if commands:
             site.db.rows("UPDATE jobs SET payload = payload::jsonb || jsonb_build_object('data', jsonb_build_object('commandName', %s, 'command', %s))"
                          " WHERE id = %s", *commands[job], site.ids[job])
-        if job == "beyond_retry_until":
-            site.db.rows(f"UPDATE jobs SET payload = payload::jsonb || jsonb_build_object('retryUntil', {NOW} + 300) WHERE id = %s", site.ids[job])
+        if job in LIMITS:
+            site.db.rows(f"UPDATE jobs SET payload = payload::jsonb || jsonb_build_object({LIMITS[job]}) WHERE id = %s", site.ids[job])
         worker.write(job, f"reserved_at = {NOW}, attempts = 1")
         worker.jobs.add(job)
     return worker
@@ -95,6 +99,19 @@ def job_waits_for_no_other_lock(site):
 
 
 @scenario(LARAVEL, no_watcher=True)
+def job_waits_only_for_a_lock_that_it_can_use(site):
+    site.sql(CACHE)
+    site.supervise()
+    worker = reserve(site, "one_try", "two_tries", "any_tries", "ends_late")
+    for job in worker.jobs:
+        lock(site, f"{OVERLAP}App\\{job}:9", 600)
+    lock(site, OVERLAP + r"App\ends_late:other", 1900)
+    site.same(delayed_jobs(site, worker), {"two_tries", "any_tries", "ends_late"}, "a job without a try left waits for no lock")
+    site.ok(site.db.value("SELECT available_at - expiration FROM jobs, cache_locks WHERE id = %s AND key LIKE '%%ends_late:9'",
+                          site.ids["ends_late"]) in (0, 1), "a later lock does not use up the time until retryUntil")
+
+
+@scenario(LARAVEL, no_watcher=True)
 def listener_waits_only_with_the_middleware(site):
     listener = r"Illuminate\Events\CallQueuedListener"
     site.sql(CACHE)
@@ -134,9 +151,70 @@ def former_type_is_replaced(site):
     site.same(type_after_a_setup("queue"), "default", "a user's own --type stays")
 
 
+WAITS = only("laravel", "symfony_messenger", because="no other preset waits by default")
+# The seconds of the default wait, the column of a running job, and a query for the wait of job %(id)s since its creation.
+DEFAULTS = {"laravel": (90, "reserved_at", "SELECT available_at - created_at FROM jobs WHERE id = %(id)s"),
+            "symfony_messenger": (301, "delivered_at",
+                                  "SELECT date_part('epoch', available_at - created_at) FROM messenger_messages WHERE id = %(id)s")}
+
+
+def wait_after_a_death(site, job):
+    """The seconds from the job's creation until it is due again, and those that the death has taken."""
+    begin = time.monotonic()
+    site.hold(f"victim of {job}", job).kill()
+    site.await_state(job, "waiting")
+    return site.sql(DEFAULTS[site.kind][2], id=site.ids[job])[0][0], time.monotonic() - begin
+
+
+def has_default_wait(site, job):
+    wait, elapsed = wait_after_a_death(site, job)
+    return -1 <= wait - DEFAULTS[site.kind][0] <= elapsed + 2
+
+
+@scenario(WAITS, ci="all", no_watcher=True)
+def job_waits_by_default(site):
+    site.sql("DROP FUNCTION skip_wait CASCADE")
+    said = site.ql3("attach", *site.source.attach_options, "--install-only", "--yes")
+    site.supervise()
+    site.hold("survivor", "kept")
+    site.ok(has_default_wait(site, "lost"), "the job waits for the locks that its worker may have left")
+    site.has(site.ql3("explain", site.kind, site.ids["lost"]), "which is due in", "explain says until when")
+    site.sql(f"DELETE FROM {site.source.table} WHERE id = %(id)s", id=site.ids.pop("lost"))
+    hung = site.hold("hung", "forced", options=("--no-freeze", "--lease", "6s"))
+    site.await_renewal(hung)
+    site.has(site.ql3("requeue", site.kind, site.ids["forced"], "--stop-worker", "--grace", "0s", "--reason", "it hangs", "--yes"), "is due in",
+             "and so does requeue")
+    site.sql(f"DELETE FROM {site.source.table} WHERE id = %(id)s", id=site.ids.pop("forced"))
+    site.attach("--requeue", re.search(r'--requeue "(.*= available_at)"', said)[1], *["--install-only"] * (site.mode != "supervise"))
+    site.same(wait_after_a_death(site, "at_once")[0], 0, "the option that the setup prints removes the wait")
+    site.same(site.starts("kept"), ["survivor"], "the other job keeps running")
+
+
+@scenario(LARAVEL, no_watcher=True)
+def wait_does_not_outlast_retry_until(site):
+    site.sql("DROP FUNCTION skip_wait CASCADE")
+    site.supervise()
+    site.same(delayed_jobs(site, reserve(site, "plain", "ends_soon", "ends_late")), {"plain", "ends_late"},
+              "only a job whose retryUntil ends within the wait is due at once")
+
+
+@scenario(WAITS, only("no_watcher", because="the option is a setup"), ci="all", no_watcher=True)
+def former_requeue_is_replaced(site):
+    def stored_after_a_setup(text):
+        site.set_up("--kind", site.kind, "--requeue", text)
+        site.set_up("--kind", site.kind)
+        return site.db.value("SELECT obj_description(%s::regproc)::json #>> '{job_table, options, requeue}'", site.own("requeue"))
+
+    site.set_up()
+    column = DEFAULTS[site.kind][1]
+    site.has(stored_after_a_setup(f"{column} = NULL"), "available_at", "the default of 1.11 is replaced")
+    own = f"{column} = NULL, available_at = created_at"
+    site.same(stored_after_a_setup(own), own, "a user's own --requeue stays")
+
+
 # The manual's recipe, its seconds, and the time at which the job %(id)s is due.
-RECIPES = {"laravel": ("--preset laravel", 90, "SELECT to_timestamp(available_at) FROM jobs WHERE id = %(id)s"),
-           "symfony_messenger": ("--preset symfony-messenger", 20, "SELECT available_at AT TIME ZONE 'UTC' FROM messenger_messages WHERE id = %(id)s"),
+RECIPES = {"laravel": ("--preset laravel", 180, "SELECT to_timestamp(available_at) FROM jobs WHERE id = %(id)s"),
+           "symfony_messenger": ("--preset symfony-messenger", 600, "SELECT available_at AT TIME ZONE 'UTC' FROM messenger_messages WHERE id = %(id)s"),
            "pg_boss": ("--kind pg_boss", 20, "SELECT start_after FROM pgboss.job WHERE id = %(id)s")}
 
 
@@ -167,6 +245,22 @@ def recipe_delays_the_requeue(site):
             site.await_state(policy, "waiting")
             [(start,)] = site.sql(due, id=site.ids[policy])
             site.ok((start - site.db.value("SELECT now()")).total_seconds() < seconds / 2, f"a {policy} queue's job does not", str(start))
+
+
+@scenario(only("procrastinate", because="no other library has queueing locks"), no_watcher=True)
+def queueing_lock_replaces_only_the_same_work(site):
+    waiting = {"same": "task_name, args", "other_arguments": "task_name, '{}'", "other_task": "'other', args"}
+    site.supervise()
+    victim = site.hold("victim", "plain", *waiting)
+    for job, work in waiting.items():
+        site.sql(f"""UPDATE procrastinate_jobs SET queueing_lock = id WHERE id = %(id)s;
+                     INSERT INTO procrastinate_jobs (queue_name, task_name, args, queueing_lock, scheduled_at)
+                     SELECT queue_name, {work}, queueing_lock, now() + interval '1 day' FROM procrastinate_jobs WHERE id = %(id)s""",
+                 id=site.ids[job])
+    victim.kill()
+    until(lambda: "running" not in map(site.state, site.ids), "the recovery")
+    site.same({job: site.state(job) for job in site.ids}, {"plain": "waiting", "same": "failed", "other_arguments": "waiting", "other_task": "waiting"},
+              "a crashed job yields only to a waiting one with its task and arguments")
 
 
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)

@@ -17,6 +17,16 @@ from wrapped_queue import INSTALLED, worker_command
 
 PROGRAMS = Path(ROOT, "test/queues")
 SQL_WORKER = Path(__file__).with_name("sql_worker.py")
+# Lets the minutes of a preset's default wait pass at once, so that the scenarios can use the default setup. Those of locks.py drop it.
+SKIP_WAIT = """
+CREATE FUNCTION skip_wait() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  IF {is_default} THEN
+    NEW.available_at := OLD.available_at;
+  END IF;
+  RETURN NEW;
+END $$;
+CREATE TRIGGER skip_wait BEFORE UPDATE ON {table} FOR EACH ROW EXECUTE FUNCTION skip_wait()"""
 
 
 @dataclass(frozen=True)
@@ -73,9 +83,12 @@ class Declared(Source):
     is_table: bool = True
     signs_once: bool = True
     named_program: tuple = ()  # runs the program from its source, for a worker that names itself
+    default_wait: str = ""  # whether the requeue from OLD to NEW has set the preset's own wait for locks
 
     def install(self, site):
         site.execute(self.program, "install")
+        if self.default_wait:
+            site.db.rows(SKIP_WAIT.format(table=self.table, is_default=self.default_wait))
 
     def worker(self, slots):
         return ["env", f"SLOTS={slots}", *(self.named_program or [self.program]), "work"]
@@ -202,6 +215,7 @@ SOURCES = (
         "laravel", "jobs",
         find="""SELECT id FROM jobs WHERE strpos(payload, '"' || %(name)s || chr(92) || '";') > 0""",
         state="SELECT CASE WHEN reserved_at IS NULL THEN 'waiting' ELSE 'running' END FROM jobs WHERE id = %(id)s",
+        default_wait="NEW.reserved_at IS NULL AND NEW.available_at = OLD.reserved_at + 90",
         job_type="Hold", has_slots=False, can_fail=False),
     Declared(
         "pgqueuer", "pgqueuer",
@@ -215,6 +229,8 @@ SOURCES = (
         "symfony_messenger", "messenger_messages",
         find="""SELECT id FROM messenger_messages WHERE strpos(body, '"' || %(name)s || chr(92) || '";}') > 0""",
         state="SELECT CASE WHEN delivered_at IS NULL THEN 'waiting' ELSE 'running' END FROM messenger_messages WHERE id = %(id)s",
+        default_wait="""NEW.delivered_at IS NULL AND OLD.delivered_at IS NOT NULL
+                        AND NEW.available_at - greatest(OLD.delivered_at, now() AT TIME ZONE 'UTC') BETWEEN '300 s' AND '302 s'""",
         job_type="Hold", has_slots=False, can_fail=False),
     Table(
         "tasks", "tasks",
