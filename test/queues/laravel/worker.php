@@ -56,6 +56,8 @@ $app->instance('config', new Illuminate\Config\Repository([
         'database' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default', 'retry_after' => 3600]]],
 ]));
 $app->singleton(ExceptionHandler::class, Illuminate\Foundation\Exceptions\Handler::class);
+// Release 8 has no such binding, and never resolves it.
+$app->singleton(Illuminate\Contracts\Foundation\MaintenanceMode::class, Illuminate\Foundation\FileBasedMaintenanceMode::class);
 Facade::setFacadeApplication($app);
 foreach (['Bus', 'Cache', 'Database', 'Queue'] as $component) {
     $app->register("Illuminate\\$component\\{$component}ServiceProvider");
