@@ -156,9 +156,9 @@ TEST(DispatchFindings, OnlyVisibleDispatchesReplaceAQueue) {
 TEST(DispatchFindings, FailoverOfAQueueOnlyWarns) {
   DispatchFacts facts;
   facts.is_visible = true;
-  facts.halt_reason = "promoted";
+  facts.halts.emplace_back().reason = "promoted";
   EXPECT_EQ(dispatch_checks(facts, true), CheckNames{"warn halted"});
-  facts.is_halted_by_operator = true;
+  facts.halts.front().uuid = "6f1b0c3e-8f0a-4c57-9d55-0d3f1c2b7a10";
   EXPECT_EQ(dispatch_checks(facts, true), CheckNames{"fail halted"});
 }
 
