@@ -58,6 +58,13 @@ void record_lateness(WorkerMemory& memory, const std::string& name, UnixTime lag
   memory.record(name, {"source", facts.dump()});
 }
 
+// With too early a time, a live worker looks like another process with its PID. If that number is
+// from a name, the worker then looks as if it had never been seen.
+bool depends_on_start(const Worker& worker, const ProbeAnswer& answer) {
+  return answer.verdict == Verdict::not_running ||
+         (worker.pid_is_from_name && answer.why == Why::identity_unverifiable);
+}
+
 }  // namespace
 
 StartTimeAudit::StartTimeAudit(std::string kind, SurveyStore& store, WorkerMemory& memory,
@@ -147,7 +154,7 @@ std::vector<ProbeAnswer> check_with_audited_times(WorkerProbe& probe,
   std::vector<Worker> corrected;
   for (std::size_t at = 0; at < workers.size(); ++at) {
     const std::optional<UnixTime>& started = workers[at].started_at;
-    if (answers.at(at).verdict != Verdict::not_running || !started) continue;
+    if (!started || !depends_on_start(workers[at], answers.at(at))) continue;
     const Lateness late = read_lateness(how.memory, lateness_name(workers[at]));
     if (*started >= late.until) continue;
     positions.push_back(at);
@@ -157,6 +164,12 @@ std::vector<ProbeAnswer> check_with_audited_times(WorkerProbe& probe,
   if (corrected.empty()) return answers;
   const std::vector<ProbeAnswer> second = probe.check(corrected, how);
   for (std::size_t at = 0; at < positions.size(); ++at) {
+    // The process was seen by the corrected time, or still was not.
+    if (answers[positions[at]].verdict == Verdict::unknown &&
+        second.at(at).verdict != Verdict::running) {
+      if (second[at].verdict == Verdict::not_running) answers[positions[at]] = second[at];
+      continue;
+    }
     // With a host, the answer means that no pod had the name any more when the job appeared.
     const bool no_successor = second.at(at).verdict == Verdict::unknown && !second[at].host.empty();
     if (second[at].verdict == Verdict::not_running || no_successor) continue;
