@@ -30,6 +30,7 @@ AT_ONCE = 5
 class Supervised:
     """Workers without a wrapper, which ql3 supervise checks with a probe for processes."""
     name = "supervised"
+    needs_check = True  # the number in a worker's name is a PID only once that process was seen
 
     def __init__(self, place):
         self.place = place
@@ -56,6 +57,7 @@ class Supervised:
 class Recommended(Supervised):
     """ql3 setup, and each worker under ql3 run --presume-dead."""
     name = "recommended"
+    needs_check = False
 
     def set_up(self):
         self.place.ql3("setup", "--yes")
@@ -95,7 +97,7 @@ def play(setup, fleet, numbers, chance):
     victims, frozen = chosen[::2], [setup.pid(worker) for worker in chosen[1::2]]
     lost = [job for job in jobs if workers[job] in {setup.pid(worker) for worker in victims}]
     send(frozen, signal.SIGSTOP)
-    if chance.random() < 0.5:
+    if chance.random() < 0.5 or setup.needs_check:
         setup.await_check()
     for worker in victims:
         setup.kill(worker, worker is victims[0])
