@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/base/remedy.hpp"
-#include "cli/presets/unsupported.hpp"
 #include "client/store_error.hpp"
 
 namespace ql3::cli::findings {
@@ -41,9 +40,7 @@ Finding not_set_up_finding(inspect::QueueReader& reader, const presets::Queue& q
   return advisory(failure("not_set_up", "ql3 is not set up for this queue", fix).of(kind));
 }
 
-Finding no_queue_finding(Connection& connection, bool has_table) {
-  const std::string unsupported =
-      has_table ? "" : presets::find_unsupported_table(connection, {}, {});
+Finding no_queue_finding(bool has_table, const std::string& unsupported) {
   if (!unsupported.empty()) {
     return failure(
         "no_queue", unsupported,

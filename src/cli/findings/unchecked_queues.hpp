@@ -13,8 +13,9 @@ namespace ql3::cli::findings {
 // `has_registered_queue`: the database has a queue with a watcher, a supervisor or wrappers.
 Finding not_set_up_finding(inspect::QueueReader& reader, const presets::Queue& queue,
                            bool has_registered_queue);
-// `has_table` says that a supported queue was found, but is not set up. Throws StoreError.
-Finding no_queue_finding(Connection& connection, bool has_table);
+// `has_table` says that a supported queue was found, but is not set up. `unsupported` is the result
+// of find_unsupported_table().
+Finding no_queue_finding(bool has_table, const std::string& unsupported);
 
 Finding unreported_queue_finding(const presets::Queue& queue);
 Finding other_owner_finding(const presets::Queue& queue);
