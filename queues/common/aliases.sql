@@ -26,6 +26,7 @@ DO $$
 DECLARE
   -- The extension looks behind the view only if that has no outer WHERE. The table is found by its name, because a
   -- dependency would keep a migration from dropping it. Row security without any policy, as graphile-worker's, has no tenants.
+  -- If it is forced on the owner, it applies within the function too.
   definition constant text := $view$
     CREATE OR REPLACE VIEW %s AS SELECT %s
       FROM %s((SELECT key FROM %s WHERE NOT EXISTS (
@@ -37,6 +38,7 @@ DECLARE
                                    SELECT FROM unnest(polroles) AS named
                                     WHERE pg_has_role(nullif(named, 0), 'USAGE') IS NOT FALSE)) AS policy (applies)
                   WHERE nspname = %L AND relname = %L AND row_security_active(jobs.oid)
+                    AND NOT pg_has_role(relowner, 'USAGE')
                   GROUP BY jobs.oid
                  HAVING (bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') FILTER (WHERE applies)
                          AND bool_and(polpermissive) FILTER (WHERE applies)) IS NOT TRUE)

@@ -105,10 +105,9 @@ class Shop(QueueDatabase):
         """Of ql3 doctor."""
         return [each["fix"] for each in self.json("doctor", codes=(0, 1))["findings"] if each["check"] == check]
 
-    def fixes_of_status(self, check):
-        """Of ql3 status, when it is asked to check the waiting jobs."""
-        report = self.json("status", "--max-wait", "1min", codes=(0, 1))
-        return [each["fix"] for each in report["warnings"] if each["check"] == check]
+    def custom_source_fixes(self):
+        """ql3 status prints them if it is asked to check the waiting jobs."""
+        return re.findall(r"(?s:this is a custom source.*?)fix: (.*)", self.ql3("status", "--max-wait", "1min", codes=(0, 1)))
 
     def hint(self, statement, role="app"):
         """Of the statement's error or last warning. None if it has neither."""
