@@ -104,6 +104,7 @@ class Site:
 
         self.jobs, self.application, self.prefix = (SCRATCH / folder for folder in ("jobs", "app", "prefix"))
         self.jobs.mkdir()
+        self.signals = write(self.jobs / "signals", "", 0o666)
         write(self.application / "worker.js", (HERE / "worker.mjs").read_text())
         write(self.application / "package.json", '{"type": "module", "scripts": {"start": "node worker.js"}}')
         shutil.copytree(NODE.parents[1] / "lib/node_modules/npm", self.application / "npm", symlinks=True)
@@ -197,12 +198,12 @@ class Site:
 
     def check_drain(self, name, start, stop):
         """`start()` starts a worker below a launcher that passes no signal on, and `stop()` stops it."""
-        (self.jobs / "signalled").unlink(missing_ok=True)
+        self.signals.write_text("")
         start()
         job = Job(self, attempts=1)
         stopping = threading.Thread(target=stop)
         stopping.start()
-        until(lambda: (self.jobs / "signalled").exists() or not stopping.is_alive(), "the worker's signal")
+        until(lambda: self.signals.read_text() or not stopping.is_alive(), "the worker's signal")
         job.finish()
         stopping.join()
         tap.same((self.db.rows("SELECT id FROM graphile_worker.jobs WHERE id = %s", job.id), len(job.runs())), ([], 1), f"{name} finishes its job")

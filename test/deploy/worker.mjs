@@ -20,7 +20,7 @@ const shell = (payload) => promisify(exec)(payload.command);
 // graphile-worker waits for its job until it is killed. Other workers abandon theirs.
 process.once("SIGTERM", () => {
   if (existsSync("/srv/jobs/exit-at-once")) process.exit();
-  appendFileSync("/srv/jobs/signalled", "");
+  appendFileSync("/srv/jobs/signals", "SIGTERM\n");
 });
 
 await run({ connectionString: process.env.DATABASE_URL, concurrency: 1, taskList: { job, shell } });
