@@ -104,7 +104,7 @@ class Site:
 
         self.jobs, self.application, self.prefix = (SCRATCH / folder for folder in ("jobs", "app", "prefix"))
         self.jobs.mkdir()
-        self.signals = write(self.jobs / "signals", "", 0o666)
+        self.events = write(self.jobs / "events", "", 0o666)
         write(self.application / "worker.js", (HERE / "worker.mjs").read_text())
         write(self.application / "package.json", '{"type": "module", "scripts": {"start": "node worker.js"}}')
         shutil.copytree(NODE.parents[1] / "lib/node_modules/npm", self.application / "npm", symlinks=True)
@@ -198,15 +198,17 @@ class Site:
 
     def check_drain(self, name, start, stop):
         """`start()` starts a worker below a launcher that passes no signal on, and `stop()` stops it."""
-        self.signals.write_text("")
         start()
         job = Job(self, attempts=1)
+        self.events.write_text("")
         stopping = threading.Thread(target=stop)
         stopping.start()
-        until(lambda: self.signals.read_text() or not stopping.is_alive(), "the worker's signal")
+        until(lambda: "SIGTERM" in self.events.read_text() or not stopping.is_alive(), "the worker's signal")
         job.finish()
         stopping.join()
-        tap.same((self.db.rows("SELECT id FROM graphile_worker.jobs WHERE id = %s", job.id), len(job.runs())), ([], 1), f"{name} finishes its job")
+        tap.same(self.events.read_text(), f"SIGTERM\nfinished {job.file.name}\n", f"{name} gets the signal, and finishes its job")
+        # graphile-worker kills itself without waiting for its record of that success.
+        self.db.rows("DELETE FROM graphile_worker._private_jobs WHERE id = %s", job.id)
 
     def check_ten_deploys(self, deploy):
         """`deploy(number)` replaces the worker. Half of the workers exit, and half are killed with their containers."""

@@ -13,6 +13,7 @@ const name = `${hostname()} ${process.pid} ${randomUUID()}`;
 async function job(payload) {
   const path = `/srv/jobs/${payload.job}`;
   for (; !existsSync(`${path}.finish`); await setTimeout(200)) appendFileSync(path, `${name}\n`);
+  appendFileSync("/srv/jobs/events", `finished ${payload.job}\n`);
 }
 
 const shell = (payload) => promisify(exec)(payload.command);
@@ -20,7 +21,7 @@ const shell = (payload) => promisify(exec)(payload.command);
 // graphile-worker waits for its job until it is killed. Other workers abandon theirs.
 process.once("SIGTERM", () => {
   if (existsSync("/srv/jobs/exit-at-once")) process.exit();
-  appendFileSync("/srv/jobs/signals", "SIGTERM\n");
+  appendFileSync("/srv/jobs/events", "SIGTERM\n");
 });
 
 await run({ connectionString: process.env.DATABASE_URL, concurrency: 1, taskList: { job, shell } });
