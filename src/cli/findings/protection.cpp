@@ -168,8 +168,8 @@ Finding protection_of(const Wrapper& wrapper, const Fleet& fleet, Proof proof) {
     finding.assumptions.emplace_back("a worker runs the jobs it marks");
   // Neither an application's own sweep nor a resume with only a SELECT can be seen.
   if (fleet.is_own_table) {
-    for (const char* const each : {"any timeout of your own exceeds the longest job",
-                                   "a worker updates a running row before resuming it"}) {
+    for (const char* const each : {"your own timeouts exceed the longest job",
+                                   "a worker updates a row before resuming it"}) {
       finding.assumptions.emplace_back(each);
       finding.text += fmt::format("; this assumes that {}", each);
     }

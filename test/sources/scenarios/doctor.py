@@ -262,5 +262,5 @@ def own_sweep_and_resume_are_assumptions(site):
     site.set_up()
     site.await_renewal(site.hold("worker", "job"))
     verdict = until(lambda: (text := site.ql3("doctor", codes=(0, 1))) and "This assumes" in text and text, "a protected worker")
-    site.same(["sweep of your own" in said, "Resuming:" in said, "timeout of your own" in verdict, "before resuming" in verdict],
+    site.same(["sweep of your own" in said, "Resuming:" in said, "your own timeouts" in verdict, "before resuming" in verdict],
               [site.kind == "tasks"] * 4, "the setup and doctor state them only for --table")
