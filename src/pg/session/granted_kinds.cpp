@@ -122,11 +122,13 @@ granted_kinds::granted_kinds(unsigned profiles) : profiles_(profiles), every_(is
   call([&] {
     ArrayBuildState* found = nullptr;
     each_grant(profiles, [&](const held_grant& held) {
-      every_ = every_ || held.kinds == nullptr;
+      // A grant without kinds decides alone, so the grants of a hundred other roles need not be read.
+      every_ = held.kinds == nullptr;
+      if (every_) dispatch_roles_ = NIL;
       if (held.covers(dispatch_kind)) dispatch_roles_ = lappend(dispatch_roles_, TextDatumGetCString(held.role_name));
       for (int at = 0; at < held.count; ++at)
         found = accumArrayResult(found, held.kinds[at], false, TEXTOID, CurrentMemoryContext);
-      return true;
+      return !every_;
     });
     if (found == nullptr) return;
     kinds_ = found->dvalues;
