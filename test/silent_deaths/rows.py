@@ -548,6 +548,8 @@ def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
     if is_upgraded:
         rig.ql3("attach", "--kind", "jobs", "--yes", QL3_DSN=rig.dsn(rig.own_route))
         rig.await_return(victim)
+    else:
+        rig.excused.add("preset_outdated")
     victim.vanish()
     rig.event()
     rig.expect_rerun("closed" if victim_is_old else "silent")
