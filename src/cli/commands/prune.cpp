@@ -29,13 +29,16 @@ struct ForgetOptions {
   Consent consent;
 };
 
+// The last call of a prune reads every recovery state.
+constexpr Clock::Length removal_limit = std::chrono::minutes(10);
+
 // Calls a function that answers how much it did, until that is nothing, and prints the sum.
 void remove_all(const DatabaseOptions& options, const char* what, const char* statement,
                 std::span<const Parameter> parameters) {
   Connection connection(connection_to(options));
   long long total = 0;
   for (;;) {
-    const long long more = connection.query(statement, parameters, act_limit).integer(0, 0);
+    const long long more = connection.query(statement, parameters, removal_limit).integer(0, 0);
     if (more == 0) break;
     total += more;
   }

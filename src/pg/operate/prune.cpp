@@ -38,13 +38,15 @@ std::int64_t prune_rows(std::int64_t older_than, int batch) {
     return removed;
   };
   // In the lock order: control rows, items, audit chain.
-  int const controls = count(prune_controls(mine, cutoff, left));
+  int controls = count(prune_controls(mine, cutoff, left, control_search::nearby));
   int const dispatches = left > 0 && mine.has(dispatch_kind) ? count(prune_dispatches(cutoff, left)) : 0;
   int const pages = left > 0 ? count(forget_old_pages(clock, left, true)) : 0;
   // The history is pruned in the order of time, for all kinds together: there is no index by kind and time. So only
   // roles that have every kind prune it.
   int const history =
       left > 0 && mine.every() ? count(static_cast<int>(prune_history.write(params().time(cutoff).number(left)))) : 0;
+  // Last, so that the calls of one run do not each walk past all recent rows.
+  if (left == batch) controls = count(prune_controls(mine, cutoff, left, control_search::whole));
   int const removed = batch - left;
   if (removed > 0) {
     message_text<256> after;

@@ -23,6 +23,11 @@ constinit statement next_rows{
     " WHERE kind = $1 AND id > $2 ORDER BY id LIMIT $4",
     TEXTOID, TEXTOID, TIMESTAMPTZOID, INT8OID};
 
+// No index has that time. One pass over the table reads a tenth of the pages that a walk in key order does.
+constinit statement any_over{
+    "SELECT FROM ql3.run_recovery_controls WHERE state = 'resolved' AND due_at IS NULL AND next_claim_at < $1 LIMIT 1",
+    TIMESTAMPTZOID};
+
 constinit statement write_kind{
     "INSERT INTO ql3.recovery_kinds AS k (kind, version_floor, pruned_to) VALUES ($1, $2, $3)"
     " ON CONFLICT (kind) DO UPDATE SET version_floor = greatest(k.version_floor, EXCLUDED.version_floor),"
@@ -89,7 +94,8 @@ void step(walker& at, message_text<id_max + 1>& place, int most) {
 
 }  // namespace
 
-int prune_controls(const granted_kinds& mine, instant cutoff, int most) {
+int prune_controls(const granted_kinds& mine, instant cutoff, int most, control_search search) {
+  if (search == control_search::whole && any_over.run(params().time(cutoff), 1).size() == 0) return 0;
   int removed = 0;
   instant const until = later(clock_now(), look_max);
   rows const kinds = kinds_known.run(params());
@@ -102,14 +108,19 @@ int prune_controls(const granted_kinds& mine, instant cutoff, int most) {
     place << reached_before.value_or(std::string_view{});
     bool const from_start = place.view().empty();
     bool wrapped = from_start;
+    bool goes_on = true;
     do {
+      int const before = at.removed;
       step(at, place, most - removed - at.removed);
       // Once round: what lies before where the last call stopped comes after the end.
       if (place.view().empty() && !wrapped) {
         wrapped = true;
         step(at, place, most - removed - at.removed);
       }
-    } while (!place.view().empty() && removed + at.removed < most && clock_now() < until);
+      // The caller takes 0 for the end, so the time limit applies only once something is removed.
+      goes_on = search == control_search::whole ? removed + at.removed == 0 || clock_now() < until
+                                                : at.removed > before && clock_now() < until;
+    } while (!place.view().empty() && removed + at.removed < most && goes_on);
     removed += at.removed;
     if (!place.view().empty() || !from_start || at.floor > 0) {
       params to;
