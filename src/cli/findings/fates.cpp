@@ -8,11 +8,16 @@ namespace ql3::cli::findings {
 
 namespace {
 
+// Only the newest entries are read, because no index has the time. The last column is the time that
+// they cover, if that is less than a week.
 constexpr const char* week_fates_query = R"(
 SELECT count(*) FILTER (WHERE fate = 'requeued'), count(*) FILTER (WHERE fate = 'failed'),
-       count(*) FILTER (WHERE fate IS NULL)
-  FROM {}.ql3_watch_history, LATERAL (SELECT evidence ->> 'fate') AS stored (fate)
- WHERE kind = '{}' AND requeued_at > now() - interval '7 days')";
+       count(*) FILTER (WHERE fate = ''),
+       CASE WHEN count(*) = 10000 AND min(requeued_at) > now() - interval '7 days'
+            THEN floor(date_part('epoch', now() - min(requeued_at)))::bigint END
+  FROM (SELECT requeued_at, CASE WHEN kind = '{1}' AND requeued_at > now() - interval '7 days'
+                                 THEN coalesce(evidence ->> 'fate', '') END AS fate
+          FROM {0}.ql3_watch_history ORDER BY entry DESC LIMIT 10000) AS recent)";
 
 }  // namespace
 
@@ -69,14 +74,17 @@ oncall::Fates read_fates(Connection& queue, const watch::SourceName& source) {
   const Result row = watch::query_pinned(
       queue, "SET LOCAL lock_timeout = '2s';" + watch::set_local_role(source.owner) +
                  fmt::format(week_fates_query, source.schema, source.kind));
-  return {row.integer(0, 0), row.integer(0, 1), row.integer(0, 2)};
+  return {row.integer(0, 0), row.integer(0, 1), row.integer(0, 2), oncall::Row(row, 0).age(3)};
 }
 
 std::string fates_text(const std::optional<oncall::Fates>& fates) {
   if (!fates || fates->requeued + fates->failed + fates->unrecorded == 0) return {};
-  std::string text = fmt::format("{} requeued, {} failed", fates->requeued, fates->failed);
+  std::string text = fmt::format("the last {}, {} requeued, {} failed",
+                                 fates->period ? oncall::duration_text(*fates->period) : "7 days",
+                                 fates->requeued, fates->failed);
   if (fates->unrecorded > 0)
     text += fmt::format(", {} whose fate was not recorded", fates->unrecorded);
+  if (fates->period) text += " (older history was not read)";
   return text;
 }
 

@@ -57,7 +57,7 @@ void print_counts(const oncall::Overview& overview) {
   }
   for (const auto& [kind, counts] : overview.kinds) {
     const std::string fates = fates_text(counts.last_week);
-    if (!fates.empty()) fmt::print("{}: in the last 7 days, {}\n", kind, fates);
+    if (!fates.empty()) fmt::print("{}: in {}\n", kind, fates);
   }
   for (const std::string& note : overview.notes) fmt::print("{}\n", note);
 }
@@ -145,6 +145,7 @@ void add_report(Json& json, const Report& report) {
       one["last_week"] = {{"requeued", week->requeued},
                           {"failed", week->failed},
                           {"not_recorded", week->unrecorded}};
+      if (week->period) one["last_week"]["covered_seconds"] = *week->period;
     }
     json["jobs"].push_back(std::move(one));
   }

@@ -27,6 +27,7 @@ struct Fates {
   std::int64_t requeued = 0;
   std::int64_t failed = 0;
   std::int64_t unrecorded = 0;
+  Seconds period = {};  // that the counts cover, if it is less than a week
 };
 
 std::map<std::string, std::int64_t> no_jobs();

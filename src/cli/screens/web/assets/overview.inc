@@ -41,7 +41,7 @@
     {{/counts}}
   </div>
   {{#waiting}}<p class="waiting muted">Waiting: {{waiting}}.</p>{{/waiting}}
-  {{#fates}}<p class="waiting muted">Last 7 days: {{fates}}.</p>{{/fates}}
+  {{#fates}}<p class="waiting muted">In {{fates}}.</p>{{/fates}}
 </section>
 {{/kinds}}
 {{#healthy}}
