@@ -85,6 +85,30 @@ def takeover_during_a_batch(site):
     site.same([site.state(job) for job in jobs], ["waiting", "running", "waiting"], "the new worker keeps its job")
 
 
+@scenario(only_tables, lambda _, mode: None if mode == "supervise" else "only the extension has claims", ci=["tasks"])
+def takeover_during_a_page(site):
+    """The test is the supervisor. The extension names its batch after eight jobs, so the transition reads ahead for the rest."""
+    jobs = [f"job_{number:02}" for number in range(20)]
+    site.attach()
+    site.add("done", *jobs)
+    worker = SessionWorker(site)
+    worker.take("done")
+    worker.finish("done")
+    for job in jobs:
+        worker.take(job)
+    worker.die()
+    until(lambda: site.listed(jobs[-1], "incarnation_state") == ("exited",), "the exit")
+    claimed = site.admin.rows("SELECT id, version, token::text FROM ql3.ql3_claim('A', 20, '5 min')")
+    taken_over = (jobs[3], jobs[15])
+    for job in taken_over:
+        SessionWorker(site).take_over(job)
+    ids, versions, tokens = map(list, zip(*claimed, strict=True))
+    site.admin.rows("SELECT FROM ql3.ql3_conclude_page(owner => 'A', token => %s, kinds => %s, ids => %s, versions => %s::bigint[], verdicts => %s)",
+                    tokens[0], [site.kind] * 20, ids, versions, ["not_running"] * 20)
+    site.same({job: site.state(job) for job in jobs}, {job: "running" if job in taken_over else "waiting" for job in jobs},
+              "the new workers keep their jobs, and the others are requeued")
+
+
 @scenario(only_tables, ci=["delayed_job", "tasks"], no_watcher=True)
 def ignored_columns(site):
     _, takeover, edit, _ = WRITES[site.kind]
