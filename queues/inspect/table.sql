@@ -32,3 +32,8 @@ SELECT name FROM (
 CREATE VIEW ql3_inline.never_used AS
 SELECT true AS is_unused FROM CAST(pg_get_serial_sequence('ql3_queue.jobs', 'id') AS regclass) AS ids
  WHERE ids IS NOT NULL AND pg_sequence_last_value(ids) IS NULL AND NOT EXISTS (SELECT FROM ql3_queue.jobs);
+
+CREATE VIEW ql3_inline.last_attempt AS
+SELECT a.id::text FROM ql3_home.records AS a
+ WHERE a.id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND ql3_home.can_fail()
+   AND ql3_home.matches_fail_when(a.id::text, a.keys);

@@ -124,14 +124,19 @@ std::vector<std::string> JobStores::hidden_queues() {
   oncall::QueueFacts* const facts = oncall::queue_facts();
   if (facts == nullptr || !outage_.empty()) return texts;
   facts->read([&](inspect::QueueReader& reader) {
-    if (watch::query_pinned(reader.connection(), other_roles_sources_query).rows() == 0) return;
+    std::vector<std::string> obstacles;
+    watch::registered_sources(reader.connection(), &obstacles);
+    if (obstacles.empty() &&
+        watch::query_pinned(reader.connection(), other_roles_sources_query).rows() == 0)
+      return;
     const std::vector<std::string> seen = kinds();
     for (const presets::Queue& queue : reader.queues()) {
       const std::string& kind = queue.settings.kind;
       if (queue.installed_revision == 0 || std::ranges::count(seen, kind) > 0) continue;
-      texts.push_back(fmt::format(
-          R"(This login cannot read queue {}: connect as role "{}", or as a member of it)", kind,
-          queue.last_owner()));
+      texts.push_back(
+          fmt::format(R"(This login cannot read queue {}: connect as role "{}", or as a member )"
+                      R"(of it that has no other privileges)",
+                      kind, queue.last_owner()));
     }
   });
   return texts;
