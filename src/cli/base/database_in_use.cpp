@@ -41,12 +41,15 @@ std::string quoted_for_shell(std::string_view text) {
            std::string_view("-_.:/@+").find(c) != std::string_view::npos;
   });
   if (plain) return std::string(text);
-  // SQL is easier to read if its own quotes need no escape.
-  if (text.find('\'') != text.npos && text.find_first_of("\"$`\\!") == text.npos)
-    return fmt::format("\"{}\"", text);
   std::string word = "'";
   for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
   return word + "'";
+}
+
+std::string sql_for_shell(std::string_view text) {
+  const std::string word = quoted_for_shell(text);
+  if (word == text || text.find_first_of("\"$`\\!") != std::string_view::npos) return word;
+  return fmt::format("\"{}\"", text);
 }
 
 std::string printed_dsn_option(std::string_view subcommand, const std::string& dsn) {

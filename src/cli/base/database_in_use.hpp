@@ -12,6 +12,8 @@ void set_database_in_use(std::string dsn);
 std::string dsn_in_use();
 
 std::string quoted_for_shell(std::string_view text);
+// The same with double quotes where they are safe, so that the reader can add a string literal.
+std::string sql_for_shell(std::string_view text);
 
 // " --dsn VALUE" for a printed command, or an empty string if the environment selects the database.
 // It names a variable only if that holds the connection string.

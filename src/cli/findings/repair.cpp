@@ -106,14 +106,14 @@ std::optional<Finding> find_stale_options(inspect::QueueReader& reader, const pr
                               : std::ranges::find_first_of(names, lost) != names.end();
     if (!is_stale) continue;
     stale.emplace_back(option.name);
-    words.insert(words.end(), {option.name, quoted_for_shell(value)});
+    words.insert(words.end(), {option.name, sql_for_shell(value)});
     stops_recovery |= option.is_for_recovery;
   }
   for (const auto& [name, value] : {std::pair("--then", table.options.then),
                                     std::pair("--then-failed", queue.settings.then_failed)}) {
     if (!names_job_column(name, value, lost)) continue;
     stale.emplace_back(name);
-    words.insert(words.end(), {name, quoted_for_shell(value)});
+    words.insert(words.end(), {name, sql_for_shell(value)});
   }
   if (stale.empty()) return std::nullopt;
 

@@ -145,7 +145,7 @@ class OptionExamination {
     std::vector<std::string> words;
     for (const presets::OptionTrial& trial : plans_) {
       if (std::ranges::count(faulty_, trial.option) == 0) continue;
-      words.insert(words.end(), {trial.option, quoted_for_shell(options_.*trial.value)});
+      words.insert(words.end(), {trial.option, sql_for_shell(options_.*trial.value)});
     }
     return "correct this command, and run it: " +
            setup_command(queue_.settings.kind, fmt::to_string(fmt::join(words, " ")));

@@ -63,9 +63,9 @@ std::string sparing_note(const AttemptColumns& columns, const Settings& settings
              " These options raise the job's limit at each requeue. That spares crashes too,\n"
              "so only --max-deaths then ends a crash loop:\n"
              "  --requeue {} --fail {} --fail-when {} --max-deaths {}\n",
-             quoted_for_shell(fmt::format("{0}, {1} = {1} + 1", options.requeue, columns.limit)),
-             quoted_for_shell(options.fail.empty() ? std::string(edit_marker) : options.fail),
-             quoted_for_shell(is_last), settings.max_deaths.value_or(5));
+             sql_for_shell(fmt::format("{0}, {1} = {1} + 1", options.requeue, columns.limit)),
+             sql_for_shell(options.fail.empty() ? std::string(edit_marker) : options.fail),
+             sql_for_shell(is_last), settings.max_deaths.value_or(5));
 }
 
 }  // namespace

@@ -342,9 +342,9 @@ std::string command_with(std::string_view command, const std::string& table, Gue
   const std::string evidence =
       sentences.empty() ? "" : fmt::format("{}: ", fmt::join(sentences, ". "));
   return fmt::format("{}ql3 {} --table {} --running {} {} {}{}{}", evidence, command,
-                     quoted_for_shell(table), quoted_for_shell(guess.running),
+                     sql_for_shell(table), sql_for_shell(guess.running),
                      guess.fails ? "--fail" : "--requeue",
-                     quoted_for_shell(fmt::format("{}", fmt::join(guess.assignments, ", "))),
+                     sql_for_shell(fmt::format("{}", fmt::join(guess.assignments, ", "))),
                      guess.inserter_runs ? " --inserter-runs" : "", printed_dsn_option(command));
 }
 

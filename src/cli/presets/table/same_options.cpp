@@ -84,16 +84,15 @@ SameOptions same_options(Connection& connection, const Queue& original, const Ta
   };
   const Parameter name[] = {table.schema, table.name};
   const Result spelled = connection.query(spelled_table_query, name, same_options_limit);
-  std::vector<std::string> words = {"--table", quoted_for_shell(std::string(spelled.text(0, 0)))};
+  std::vector<std::string> words = {"--table", sql_for_shell(std::string(spelled.text(0, 0)))};
   if (original.preset.name != custom_table_preset)
     words.push_back("--preset " + original.preset.name);
   for (const auto& [option, field] : sql_options) {
     if (options.*field != declared.*field)
-      words.insert(words.end(), {option, quoted_for_shell(moved(option, options.*field))});
+      words.insert(words.end(), {option, sql_for_shell(moved(option, options.*field))});
   }
   if (const std::string& statement = original.settings.then_failed; !statement.empty())
-    words.insert(words.end(),
-                 {"--then-failed", quoted_for_shell(moved("--then-failed", statement))});
+    words.insert(words.end(), {"--then-failed", sql_for_shell(moved("--then-failed", statement))});
   if (options.inserter_runs != declared.inserter_runs)
     words.emplace_back(options.inserter_runs ? "--inserter-runs" : "--no-inserter-runs");
   add_setting_words(original, words);
