@@ -19,7 +19,7 @@ spec:
     extensions:
       - name: ql3
         image:
-          reference: registry.example.com/ql3-extension:1.11.1-18-trixie
+          reference: registry.example.com/ql3-extension:1.12.0-18-trixie
 ---
 apiVersion: postgresql.cnpg.io/v1
 kind: Database
