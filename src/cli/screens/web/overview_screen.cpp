@@ -31,6 +31,8 @@ Values problem_values(findings::Finding problem, const std::string& dsn) {
   if (problem.attempts.cause && problem.remedy) {
     problem.remedy.reset();
     problem.fix = "check each attempt outside ql3, and record what you found on its page";
+    if (problem.attempts.cause == "left_running")
+      problem.fix = "wait until the program has ended; then " + problem.fix;
   }
   std::string state = problem.status_name();
   std::ranges::replace(state, '_', ' ');
