@@ -42,7 +42,8 @@ std::optional<ReadyCheck> unsafe_to_ask(Connection& connection) {
   try {
     connection.query("SELECT ql3.may_see(NULL)", {}, ready_limit);
   } catch (const StoreError& error) {
-    if (error.code() == StoreCode::denied) return std::nullopt;
+    // ql3_ready itself explains a missing privilege or a missing table.
+    if (error.code() == StoreCode::denied || error.code() == StoreCode::failed) return std::nullopt;
     if (error.code() != StoreCode::not_possible) throw;
     return ReadyCheck{"version",    true, false, "recovery, dispatch", error.server().message,
                       update_advice};
