@@ -116,7 +116,7 @@ def extension_steps() -> list[Step]:
 def steps_of(with_extension: bool) -> list[Step]:
     detach = Step("detach", command("detach", "jobs", "--yes"))
     if not with_extension:
-        return [*queue_steps("setup"), Step("watch --report-only --once", command("watch", "--report-only", "--once", codes=(0, 1))), detach]
+        return [*queue_steps("setup"), Step("watch --once", command("watch", "--once", "--yes", "--take-over", codes=(0, 1))), detach]
     shared = [dataclasses.replace(step, name=f"{step.name}, with the extension") for step in (*queue_steps("attach"), detach)]
     return [*shared[:-1], *extension_steps(), shared[-1]]
 

@@ -41,6 +41,7 @@ class Meter:
         exports = self.run(THROWAWAY, "start", self.folder / "server", *SETTINGS)
         self.environment.update(word.split("=", 1) for word in shlex.split(exports)[1:])
         self.environment["PATH"] = f"{self.environment['PGBIN']}:{self.environment['PATH']}"
+        self.environment["QL3_POSTGRES_BIN"] = self.environment["PGBIN"]
         self.data = Path(self.environment["PGDATA"])
         self.observer = self.connect("postgres")
 
