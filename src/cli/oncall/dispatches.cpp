@@ -42,7 +42,8 @@ bool sees_dispatches(Connection& connection) {
 bool operates_dispatches(Connection& connection) {
   const std::string trial = R"sql(
 DO $$ BEGIN
-  PERFORM ql3.ql3_dispatch_override('00000000-0000-0000-0000-000000000000', 'claimed', 'unknown', 'a trial');
+  PERFORM ql3.ql3_dispatch_override('00000000-0000-0000-0000-000000000000',
+                                    'claimed', 'unknown', 'a trial');
   PERFORM pg_catalog.set_config('ql3_trial.operates', 'on', true);
 EXCEPTION WHEN insufficient_privilege THEN NULL;
 END $$;

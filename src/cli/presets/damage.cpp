@@ -14,6 +14,11 @@ Queue with_installed_objects(Queue queue) {
   constexpr int first_revision_with_lock_delay = 13;
   if (queue.installed_revision < first_revision_with_lock_delay)
     std::erase(queue.preset.objects, queue.preset.prefix() + "_lock_delay");
+  constexpr int first_revision_with_copies = 14;
+  if (queue.installed_revision < first_revision_with_copies) {
+    for (const char* name : {"_system_identifier", "_is_copied", "_doubts_clean_exit", "_has_twin"})
+      std::erase(queue.preset.objects, queue.preset.prefix() + name);
+  }
   return queue;
 }
 
