@@ -1,6 +1,7 @@
 """Released versions, taken from git history, and a server on which their extension can be installed."""
 
 import atexit
+import json
 import os
 import random
 import re
@@ -61,9 +62,14 @@ def extension_version(tree):
     return re.search(r"^default_version *= *'(.*)'", Path(tree, "ql3.control").read_text(), re.M)[1]
 
 
-def is_patch_of(tree):
+def keeps_extension_of(tree):
     """Whether the current build keeps that release's version of the extension."""
     return extension_version(tree) == extension_version(ROOT)
+
+
+def is_of_this_minor_release(tree):
+    ours, theirs = (json.loads(Path(each, "META.json").read_text())["version"].rpartition(".")[0] for each in (ROOT, tree))
+    return ours == theirs
 
 
 def has_fleet(commit):
