@@ -163,7 +163,7 @@ def upgrade_activates_the_limit(site):
     released = build_cli("1d5ed872")  # the only release whose wrappers recover without enforcing the limit
     site.execute(released, "setup", "--yes", *site.source.watch_options, "--max-runtime", "1s")
     worker = site.hold("old", "hung", program=released)
-    site.ok("limit_not_enforced" in findings(site), "doctor reports a limit without effect")
+    site.ok("preset_outdated" in findings(site, "fail"), "doctor asks for the setup")
     site.has(site.ql3("setup", "--yes"), "had no effect without a watcher", "the upgrade says that it activates the limit")
     site.ok(worker.expect("has overrun --max-runtime"), "which a wrapper of that release then enforces")
 
