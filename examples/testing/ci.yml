@@ -7,6 +7,7 @@ jobs:
     container: debian:12
     env:
       LANG: C.UTF-8  # without a locale, the server's encoding would be SQL_ASCII
+      SHOP_PASSWORD: shop
     steps:
       - run: apt-get update && apt-get install -y git make python3-psycopg python3-pytest-xdist
       - uses: actions/checkout@v4
@@ -15,4 +16,4 @@ jobs:
       - run: make -C vendor/ql3 deps install-extension
       - run: >
           pg_virtualenv -o ql3.testing=on sh -ec 'psql -v ON_ERROR_STOP=1 -f template.sql;
-          PGUSER=shop PGPASSWORD=shop PYTHONPATH=vendor/ql3/clients/python python3 -m pytest -n 2 --ignore vendor'
+          PGUSER=shop PGPASSWORD=$SHOP_PASSWORD PYTHONPATH=vendor/ql3/clients/python python3 -m pytest -n 2 --ignore vendor'
