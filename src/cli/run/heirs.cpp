@@ -65,6 +65,12 @@ void Heirs::find(pid_t command, int signal) {
     living_.clear();
 }
 
+void Heirs::note_group_signal(pid_t group) {
+  for (const std::string& name : living_) {
+    if (getpgid(std::stoi(name)) == group) signalled_.insert(name);
+  }
+}
+
 bool Heirs::pass_signal_on() {
   std::erase_if(living_, [this](const std::string& name) {
     const auto entry = read_proc_entry(name);

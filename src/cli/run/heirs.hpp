@@ -11,8 +11,10 @@ namespace ql3::cli::wrapper {
 
 class Heirs {
  public:
-  // Call it just before the command alone gets this stop signal.
+  // Call it just before the command gets this stop signal.
   void find(pid_t command, int signal);
+  // The signal goes to this whole process group, whose members must not get a second one.
+  void note_group_signal(pid_t group);
   // Signals each heir once, when it has lost its parent. False if none is left.
   bool pass_signal_on();
 

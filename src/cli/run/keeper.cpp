@@ -278,7 +278,7 @@ class Keeper {
   void relay_due_signals() {
     while (const auto due = relay_.take(BootClock::now())) {
       if (due->addressee == Addressee::wrapper) shutdown_.forward(due->signal);
-      if (due->addressee == Addressee::group) tree_.forward_to_group(due->signal);
+      if (due->addressee == Addressee::group) shutdown_.forward_to_group(due->signal);
     }
   }
 

@@ -27,6 +27,14 @@ void Shutdown::forward(int signal) {
   tree_.forward(signal);
 }
 
+void Shutdown::forward_to_group(int signal) {
+  if (is_stop_signal(signal) && !tree_.status()) {
+    heirs_.find(tree_.command(), signal);
+    heirs_.note_group_signal(tree_.command());
+  }
+  tree_.forward_to_group(signal);
+}
+
 void Shutdown::stop_for_job(Milliseconds grace) {
   // Many workers take a second signal as an order to abandon their jobs.
   if (!requested()) forward(SIGTERM);

@@ -23,6 +23,8 @@ class Shutdown {
   void request();
   // Forwards a signal to the command alone.
   void forward(int signal);
+  // The same for the command's process group.
+  void forward_to_group(int signal);
   // Sends SIGTERM unless a stop signal has come before, and has the tree killed after `grace`.
   void stop_for_job(Milliseconds grace);
   bool is_for_job() const { return grace_end_.has_value(); }
