@@ -1,5 +1,7 @@
 #include "cli/presets/placement.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "cli/presets/inspection.hpp"
@@ -71,8 +73,10 @@ std::string choose_home(Connection& connection, Queue& queue) {
 }
 
 bool adds_tables(Connection& connection, const Queue& queue) {
-  // A later revision may add columns.
   if (queue.installed_revision == 0 || queue.needs_migration()) return true;
+  // A minor release may add columns, and a subscriber that lacks one stops too.
+  if (queue.installed_revision < std::min(queue.preset.revision, first_current_revision))
+    return true;
   constexpr std::string_view creation = "CREATE TABLE IF NOT EXISTS @home@.";
   const std::string script = install_template(queue);
   std::int64_t wanted = 0;
