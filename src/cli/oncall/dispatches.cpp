@@ -71,8 +71,19 @@ std::vector<Attempt> find_attempts(Connection& connection, const std::string& se
       " writer_outcome, judged_outcome, override_outcome, detail, {}"
       " FROM ql3.ql3_find_dispatches($1::text)",
       age_of("claimed_at"));
+  std::vector<Row> rows = fetch(connection, statement, {search});
+  // Only the view has an attempt that came into conflict after it was pruned.
+  if (rows.empty() && sees_dispatches(connection)) {
+    const std::string pruned = fmt::format(
+        "SELECT attempt, request_uid, item, standing, state, action, NULL, writer,"
+        " writer_outcome, judged_outcome, override_outcome, detail, {} FROM ql3.dispatches_open"
+        " WHERE action IS NULL"
+        " AND (attempt::text = pg_catalog.lower($1::text) OR request_uid = $1::text)",
+        age_of("claimed_at"));
+    rows = fetch(connection, pruned, {search});
+  }
   std::vector<Attempt> attempts;
-  for (const Row& row : fetch(connection, statement, {search})) {
+  for (const Row& row : rows) {
     attempts.push_back({row[0], row[1], row[2], row[3], row[4], row[5], row[6], row[7], row[8],
                         row[9], row[10], row[11], row.age(12)});
   }

@@ -79,7 +79,12 @@ Page decide_attempt(const Visit& visit, const AttemptAction& action) {
            : oncall::fetch(visit.connection, oncall::override_statement,
                            {attempt.uuid, attempt.standing, std::string(action.name), reason}))
           .at(0)[0];
-  return dispatch_result(values_of(named_attempt(visit)), result == action.success, result);
+  // A pruned attempt has a page only while its conflict is open.
+  const std::vector<oncall::Attempt> after = oncall::find_attempts(visit.connection, attempt.uuid);
+  const Values closed = {{"link", "./dispatches"},
+                         {"name", attempt.request + " / " + attempt.item}};
+  return dispatch_result(after.empty() ? closed : values_of(after.front()),
+                         result == action.success, result);
 }
 
 Values all_dispatches() { return {{"link", "./dispatches"}, {"name", "All dispatches"}}; }

@@ -9,6 +9,7 @@
 #include "cli/oncall/open_dispatches.hpp"
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/routing/request.hpp"
+#include "cli/routing/routing.hpp"
 #include "cli/screens/web/values.hpp"
 #include "client/input/typed_text.hpp"
 #include "client/store_error.hpp"
@@ -31,6 +32,8 @@ class Search {
     for (const std::string& kind : visit_.stores.kinds()) find_jobs(kind, terms);
     if (visit_.stores.control() != nullptr && oncall::sees_dispatches(visit_.connection)) {
       for (const std::string& term : terms) find_attempts(term);
+    } else if (visit_.stores.control() != nullptr && !watch::is_routed()) {
+      notes_.insert("This login cannot see the dispatches, so they were not searched.");
     }
     return !matched_.empty();
   }
@@ -44,7 +47,8 @@ class Search {
     if (!missing.empty()) {
       notes.emplace_back(fmt::format(
           "Not found: {}. A job that is not running is found only while the table of a preset or "
-          "of --table has its row, and a finished dispatch only by its request or UUID.",
+          "of --table has its row, and a finished dispatch only by its request or UUID, until it "
+          "is pruned.",
           fmt::join(missing, ", ")));
     }
     return {"results",
