@@ -21,7 +21,10 @@ SELECT has_database_privilege(t.relowner, current_catalog, 'CREATE')
        OR current_setting('is_superuser')::boolean
        OR EXISTS (SELECT FROM pg_namespace WHERE nspname = @home_name@),
        (SELECT bool_or(oid IN (@replicated@)) FROM pg_class
-         WHERE relnamespace = n.oid AND relname = ANY (@home_names@)) IS TRUE
+         WHERE relnamespace = n.oid AND relname = ANY (@home_names@)) IS TRUE,
+       EXISTS (SELECT FROM pg_class
+                WHERE relnamespace = n.oid AND relname = '@prefix@_incarnations'
+                  AND pg_relation_size(oid) > 0)
   FROM pg_class AS t JOIN pg_namespace AS n ON n.oid = t.relnamespace
  WHERE n.nspname = @schema_name@ AND t.relname = '@table_name@')";
 
@@ -67,6 +70,10 @@ std::string choose_home(Connection& connection, Queue& queue) {
     reason = fmt::format("role \"{}\" cannot create a schema", queue.owner);
   } else if (!was_placed && facts.boolean(0, 1)) {
     reason = "they are replicated";
+  } else if (!was_placed && facts.boolean(0, 2)) {
+    // A wrapper of that time takes a moved table for a dropped one, and stops renewing its lease
+    // while its worker runs.
+    reason = "running wrappers may have their leases there";
   }
   queue.settings.own_schema = reason.empty();
   return reason;
