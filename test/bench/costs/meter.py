@@ -1,10 +1,11 @@
-"""A temporary server that counts the buffers and the instructions of a client's sessions."""
+"""A temporary server that counts the buffers, the instructions and the CPU time of a client's sessions."""
 
 import contextlib
 import dataclasses
 import os
 import re
 import shlex
+import signal
 import subprocess
 import tempfile
 import time
@@ -27,13 +28,15 @@ SETTINGS = ("autovacuum=off", "jit=off", "shared_buffers=512MB", "max_wal_size=4
 class Cost:
     buffers: float
     instructions: float  # 0 without Callgrind
+    microseconds: float  # of CPU time, in steps of 10 ms
 
     def each_of(self, count: int) -> "Cost":
-        return Cost(self.buffers / count, self.instructions / count)
+        return Cost(self.buffers / count, self.instructions / count, self.microseconds / count)
 
 
 class Meter:
     def __init__(self, cleanup: contextlib.ExitStack) -> None:
+        self.cleanup = cleanup
         self.folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="ql3_bench_")))
         self.environment = {"PATH": os.environ["PATH"], "QL3_PGROOT": os.environ.get("QL3_PGROOT", str(ROOT / "build/pgroot")),
                             "QL3_STATE_DIR": str(self.folder / "state"), "QL3_LOCK_LIMIT": "60s", "HOME": str(self.folder)}
@@ -69,25 +72,29 @@ class Meter:
         as_owner = ["setpriv", f"--reuid={owner.st_uid}", f"--regid={owner.st_gid}", "--clear-groups"] if os.getuid() == 0 else []
         self.run(*as_owner, "pg_ctl", "-s", "stop")
         with (self.folder / "log").open("w") as log:
-            subprocess.Popen([*as_owner, *CALLGRIND, "postgres"], cwd=self.data, env=self.environment, stdout=log, stderr=log)
+            server = subprocess.Popen([*as_owner, *CALLGRIND, "postgres"], cwd=self.data, env=self.environment, stdout=log, stderr=log)
+        self.cleanup.enter_context(server)
+        self.cleanup.callback(server.send_signal, signal.SIGINT)
         while "accepting" not in self.run("pg_isready", codes=(0, 1, 2)):
             time.sleep(0.5)
         self.observer = self.connect("postgres")
 
-    def settled_buffers(self, database: str) -> int:
-        """A backend reports its buffers when it exits, and writes its profile after it has left pg_stat_activity."""
+    def settled_totals(self, database: str) -> tuple[int, float]:
+        """The buffers and the microseconds of the sessions that have ended, once the postmaster has collected all of this database."""
         known = {str(pid) for pid in self.value("SELECT array_agg(pid) FROM pg_stat_activity WHERE datname IS DISTINCT FROM %s", database)}
         postmaster = (self.data / "postmaster.pid").read_text().split()[0]
         while set(Path(f"/proc/{postmaster}/task/{postmaster}/children").read_text().split()) - known:
             time.sleep(0.02)
-        return int(self.value("SELECT blks_hit + blks_read FROM pg_stat_database WHERE datname = %s", database))
+        ticks = sum(map(int, Path(f"/proc/{postmaster}/stat").read_text().rpartition(")")[2].split()[13:15]))
+        buffers = self.value("SELECT blks_hit + blks_read FROM pg_stat_database WHERE datname = %s", database)
+        return int(buffers), ticks * 1e6 / os.sysconf("SC_CLK_TCK")
 
     def measure(self, database: str, client: Callable[[], object]) -> Cost:
         """Every session of the database must end with `client`."""
-        before = self.settled_buffers(database)
+        before = self.settled_totals(database)
         for profile in self.data.glob("profile.*"):
             profile.unlink()
         client()
-        buffers = self.settled_buffers(database) - before
+        after = self.settled_totals(database)
         counts = [re.findall(r"^summary: (\d+)", profile.read_text(), re.M) for profile in self.data.glob("profile.*")]
-        return Cost(buffers, sum(int(count) for each in counts for count in each))
+        return Cost(after[0] - before[0], sum(int(count) for each in counts for count in each), after[1] - before[1])
