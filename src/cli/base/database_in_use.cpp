@@ -47,7 +47,7 @@ std::string quoted_for_shell(std::string_view text) {
 }
 
 std::string sql_for_shell(std::string_view text) {
-  const std::string word = quoted_for_shell(text);
+  std::string word = quoted_for_shell(text);
   if (word == text || text.find_first_of("\"$`\\!") != std::string_view::npos) return word;
   return fmt::format("\"{}\"", text);
 }

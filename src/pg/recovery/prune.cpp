@@ -95,7 +95,7 @@ void step(walker& at, message_text<id_max + 1>& place, int most) {
 }  // namespace
 
 int prune_controls(const granted_kinds& mine, instant cutoff, int most, control_search search) {
-  if (search == control_search::whole && any_over.run(params().time(cutoff), 1).size() == 0) return 0;
+  if (search == control_search::whole && any_over.run(params().time(cutoff), 1).empty()) return 0;
   int removed = 0;
   instant const until = later(clock_now(), look_max);
   rows const kinds = kinds_known.run(params());

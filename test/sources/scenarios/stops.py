@@ -2,8 +2,7 @@
 
 import signal
 
-from release import build_cli
-from suite import needs_slots, needs_trigger, only, scenario, send, until
+from suite import needs_slots, only, scenario, send, until
 from tap import DEADLINE
 
 QUICK = ("--no-freeze", "--lease", "6s")
