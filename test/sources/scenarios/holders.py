@@ -87,7 +87,7 @@ def takeover_during_a_batch(site):
 
 @scenario(only_tables, lambda _, mode: None if mode == "supervise" else "only the extension has claims", ci=["tasks"])
 def takeover_during_a_page(site):
-    """The test is the supervisor. The extension names its batch after eight jobs, so the transition reads ahead for the rest."""
+    """The test is the supervisor. The extension names its batch after four jobs, so the transition reads ahead for the rest."""
     jobs = [f"job_{number:02}" for number in range(20)]
     site.attach()
     site.add("done", *jobs)
