@@ -161,7 +161,19 @@ def check_open_work(db):
     same(settle(db, "in_flight", "succeeded"), ["recorded"], "a dispatch from before the update can be settled")
 
 
+def add_five_argument_transitions(db):
+    """The step of the changelog, with its query."""
+    query = ("SELECT kind, transition FROM ql3.sources"
+             " WHERE to_regprocedure(transition || '(text,text,timestamptz,text,jsonb)') IS NULL AND transition IS NOT NULL")
+    for _, transition in db.rows(query):
+        db.rows(f"""CREATE FUNCTION {transition}(id text, run text, lost_at timestamptz, verdict text, evidence jsonb) RETURNS boolean
+                    LANGUAGE sql AS 'SELECT {transition}($1, $4, $5)'""")
+        (owner,) = db.column(f"SELECT proowner::regrole::text FROM pg_proc WHERE oid = '{transition}(text,text,jsonb)'::regprocedure")
+        db.rows(f"ALTER FUNCTION {transition}(text, text, timestamptz, text, jsonb) OWNER TO {owner}")
+
+
 def check_recovery(db, tree):
+    add_five_argument_transitions(db)
     with subprocess.Popen(["sleep", "600"]) as worker:
         db.rows("INSERT INTO jobs (id, lease_expires_at, pid) VALUES ('killed', now(), %s)", worker.pid)
         worker.kill()
