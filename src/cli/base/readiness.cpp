@@ -53,6 +53,7 @@ std::optional<ReadyCheck> unsafe_to_ask(Connection& connection) {
 
 const char* setting_for(ReadyExtent extent) {
   if (extent == ReadyExtent::dispatch) return "dispatch";
+  if (extent == ReadyExtent::state) return "state";
   return extent == ReadyExtent::errors ? "errors" : "everything";
 }
 

@@ -27,8 +27,9 @@ struct ReadyCheck {
 
 enum class ReadyExtent : std::uint8_t {
   everything,
-  errors,   // omits the checks of sources, which only warn, and read every queue
-  dispatch  // only what could repeat an action or lose its record
+  errors,    // omits the checks of sources, which only warn, and read every queue
+  dispatch,  // only what could repeat an action or lose its record
+  state      // only the versions and the server's state, which includes a halt
 };
 
 // Throws StoreError, which names the update, if the extension is too old for this program.

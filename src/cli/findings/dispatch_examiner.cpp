@@ -12,7 +12,9 @@ void DispatchExaminer::examine(Connection& control, bool covers_setup, Report& r
   const DispatchFacts facts = read_dispatch_facts(control);
   examine_dispatches(facts, report);
   if (!facts.is_in_use) return;
-  readiness_.refresh(control, !facts.halts.empty());
+  // Without the checks of the setup, only a lost permit is reported.
+  readiness_.refresh(control, covers_setup ? ReadyExtent::errors : ReadyExtent::state,
+                     !facts.halts.empty());
   if (covers_setup) {
     std::ranges::copy(refusals_.get([&] { return examine_dispatch_refusals(control, readiness_); }),
                       std::back_inserter(report.findings));

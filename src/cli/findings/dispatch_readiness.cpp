@@ -34,13 +34,13 @@ Finding unchecked_permits(const std::string& cause) {
 
 }  // namespace
 
-void DispatchReadiness::ask(Connection& control) {
+void DispatchReadiness::ask(Connection& control, ReadyExtent extent) {
   fault_.clear();
   obstacles_.clear();
   other_grants_.reset();
   halt_.reset();
   try {
-    for (const ReadyCheck& each : ask_ready(control, ReadyExtent::errors)) {
+    for (const ReadyCheck& each : ask_ready(control, extent)) {
       if (each.name == "grants" && !each.ok && !each.error) other_grants_ = each;
       if (!each.forbids("dispatch")) continue;
       if (each.name == "dispatch_halt") {
@@ -56,9 +56,9 @@ void DispatchReadiness::ask(Connection& control) {
   }
 }
 
-void DispatchReadiness::refresh(Connection& control, bool shows_halt) {
+void DispatchReadiness::refresh(Connection& control, ReadyExtent extent, bool shows_halt) {
   if (BootClock::now() >= expires_ || discards_caches()) {
-    ask(control);
+    ask(control, extent);
     expires_ = BootClock::now() + readiness_age_max;
   }
   // A claim or a confirmation after the loss renews the installation's ID, and from then on the

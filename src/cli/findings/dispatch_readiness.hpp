@@ -1,5 +1,5 @@
-// What ql3_ready says of dispatch. The call costs the server about 70 ms, so a screen or a reporter
-// makes it at most once a minute.
+// What ql3_ready says of dispatch. The whole call costs the server about 70 ms, so a screen or a
+// reporter makes it at most once a minute.
 #pragma once
 
 #include <optional>
@@ -16,7 +16,7 @@ class DispatchReadiness {
  public:
   // `shows_halt` is whether the view ql3.dispatch_halted has a row. This and lost_permit() throw
   // StoreError if the connection fails.
-  void refresh(Connection& control, bool shows_halt);
+  void refresh(Connection& control, ReadyExtent extent, bool shows_halt);
 
   // Why the call has failed, or an empty string.
   const std::string& fault() const { return fault_; }
@@ -28,7 +28,7 @@ class DispatchReadiness {
   std::optional<Finding> lost_permit(Connection& control) const;
 
  private:
-  void ask(Connection& control);
+  void ask(Connection& control, ReadyExtent extent);
 
   Clock::Time expires_;
   std::string fault_;

@@ -107,7 +107,7 @@ std::vector<std::string> Site::failed_checks(Connection& connection) {
   const auto now = std::chrono::steady_clock::now();
   if (now < checks_expire_ && !discards_caches()) return {};
   std::vector<std::string> failed;
-  for (const ReadyCheck& check : ask_ready(connection)) {
+  for (const ReadyCheck& check : ask_ready(connection, ReadyExtent::errors)) {
     if (!check.forbids(watch::is_routed() ? "recovery" : "")) continue;
     const char* const server = watch::is_routed() ? "private server of ql3 watch: " : "";
     failed.push_back(check.name + ": " + server + check.detail);
