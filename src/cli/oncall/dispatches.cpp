@@ -83,6 +83,7 @@ std::vector<Attempt> find_attempts(Connection& connection, const std::string& se
     rows = fetch(connection, pruned, {search});
   }
   std::vector<Attempt> attempts;
+  attempts.reserve(rows.size());
   for (const Row& row : rows) {
     attempts.push_back({row[0], row[1], row[2], row[3], row[4], row[5], row[6], row[7], row[8],
                         row[9], row[10], row[11], row.age(12)});
