@@ -125,8 +125,8 @@ bool transition::call_all(std::span<const judged_incident> incidents, const tran
   });
   for (const judged_incident& about : incidents) {
     if (accepted_ > 0 && clock_now() >= limits.until) break;
-    // Not at once, because the rest of a group runs anew after each job that is declined or fails. Not later,
-    // because each single read of a table with a text key is planned anew.
+    // The batch is named after four jobs. Naming it earlier wastes reads, because the rest of a group runs again
+    // after each job that is declined or fails. Naming it later is slow, because a text key replans each single read.
     if (accepted_ == 4) name_batch(incidents.subspan(accepted_));
     params with;
     with.text(about.id).text(about.run_id).time(about.lost_at).text(about.verdict);
