@@ -91,7 +91,7 @@ Shutdown::Step Shutdown::step_with_leftovers(Clock::Time now, int command_status
   // take the end of its input for a success.
   if (is_unit_ && command_status != 0 && now < *command_ended_at_ + SignalRelay::window) {
     if (!std::exchange(leftovers_are_paused_, true)) tree_.freeze();
-  } else if (std::exchange(leftovers_are_paused_, false)) {
+  } else if (!is_frozen && std::exchange(leftovers_are_paused_, false)) {
     signal_descendants(SIGCONT);
   }
 
