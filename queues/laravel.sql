@@ -7,6 +7,7 @@
 -- A dead worker's locks and rate limits outlive it, so a job is due when the default retry_after would have ended.
 -- If its retryUntil ends by then, it does not wait at all, because a job that is due only at that time would fail.
 -- A job of a chain or a batch waits even then, because one that meets its lock can count as a success.
+-- So does an encrypted job, whose payload hides that.
 -- A pattern reads that number, because a payload that PostgreSQL rejects as JSON must not keep a job from its requeue.
 -- It gets only an excerpt, because its cost grows with the length of the text.
 --
@@ -20,7 +21,7 @@
 -- Requeue: reserved_at = NULL, available_at = CASE
 -- Requeue: WHEN substring(pg_catalog.substr(payload::text, pg_catalog.strpos(payload::text, '"retryUntil":'), 40)
 -- Requeue: FROM '"retryUntil": ?([0-9]+)')::numeric OPERATOR(pg_catalog.<=) (reserved_at OPERATOR(pg_catalog.+) 90)
--- Requeue: AND payload::text OPERATOR(pg_catalog.!~) '"(batchId.";s|chained.";a:[1-9])'
+-- Requeue: AND payload::text OPERATOR(pg_catalog.!~) '"(batchId.";s|chained.";a:[1-9]|command": ?"eyJ)'
 -- Requeue: THEN available_at ELSE reserved_at OPERATOR(pg_catalog.+) 90 END
 -- Former-requeue: reserved_at = NULL
 -- Type: pg_catalog.replace(payload::text, E'\\u0000', E'\\u0020')::json OPERATOR(pg_catalog.->>) 'displayName'

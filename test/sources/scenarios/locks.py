@@ -1,5 +1,6 @@
 """A requeued job meets the locks that its dead worker has left."""
 
+import base64
 import re
 import shlex
 import time
@@ -29,7 +30,7 @@ LIMITS = {"beyond_retry_until": f"'retryUntil', {NOW} + 300", "ends_soon": f"'re
           "one_try": "'maxTries', 1", "two_tries": "'maxTries', 2", "any_tries": "'maxTries', 0"}
 # As PHP serializes them.
 MEMBERS = {"chained": 's:7:"chained";a:1:{i:0;s:4:"next";}', "batched": 's:7:"batchId";s:4:"9a1f";', "alone": 's:7:"chained";a:0:{}s:7:"batchId";N;'}
-LIMITS |= dict.fromkeys(MEMBERS, LIMITS["ends_soon"])
+LIMITS |= dict.fromkeys([*MEMBERS, "encrypted"], LIMITS["ends_soon"])
 
 
 def lock(site, key, seconds):
@@ -206,7 +207,9 @@ def member_of_a_chain_or_batch_always_waits(site):
     site.sql("DROP FUNCTION skip_wait CASCADE")
     site.supervise()
     commands = {job: ("App\\Step", f'O:8:"App\\Step":2:{{{members}}}') for job, members in MEMBERS.items()}
-    site.same(delayed_jobs(site, reserve(site, *commands, commands=commands)), {"chained", "batched"}, "although its retryUntil ends within the wait")
+    commands["encrypted"] = ("App\\Step", base64.b64encode(b'{"iv":"","value":"","mac":""}').decode())
+    site.same(delayed_jobs(site, reserve(site, *commands, commands=commands)), {"chained", "batched", "encrypted"},
+              "although its retryUntil ends within the wait")
 
 
 @scenario(WAITS, only("no_watcher", because="the option is a setup"), ci="all", no_watcher=True)
