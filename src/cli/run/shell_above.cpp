@@ -55,7 +55,10 @@ bool is_minimal_init(const std::string& process) {
 
 bool is_pause_process(const std::string& process) {
   const std::string name = proc_entry_file(process, "comm").value_or("");
-  return name == "pause\n" || name == "pod\n" || name == "catatonit\n";
+  // Without that option, catatonit is the init process of a single container.
+  if (name == "catatonit\n")
+    return proc_entry_file(process, "cmdline").value_or("").ends_with(std::string("\0-P\0", 4));
+  return name == "pause\n" || name == "pod\n";
 }
 
 void warn_of_shell_above() {
