@@ -7,11 +7,11 @@ import subprocess
 from program import PROGRAM
 from tap import ok, until
 
-IDENTITY = "worker_name, pod, namespace, pod_uid, boot_id, pid_namespace, incarnation, incarnation_state"
+IDENTITY = "worker_name, host, pid, pod, namespace, pod_uid, boot_id, pid_namespace, incarnation, incarnation_state"
 SOURCE = """
 CREATE TABLE {kind} (id text PRIMARY KEY, status text NOT NULL DEFAULT 'running', lost_at timestamptz NOT NULL DEFAULT now(),
   started_at timestamptz DEFAULT now(), worker_name text, pod text, namespace text, pod_uid text, boot_id text, pid_namespace text,
-  incarnation text, incarnation_state text, evidence jsonb);
+  host text, pid integer, incarnation text, incarnation_state text, evidence jsonb);
 CREATE INDEX ON {kind} (lost_at, id) WHERE status = 'running';
 CREATE VIEW running_{kind} AS SELECT id, id AS run_id, status, lost_at AS created_at, lost_at, started_at, {identity}
   FROM {kind} WHERE status = 'running';
