@@ -1,5 +1,7 @@
 #include "pg/recovery/overdue_attempts.hpp"
 
+#include <algorithm>
+
 #include "pg/recovery/due_scan.hpp"
 #include "pg/server/compat.hpp"
 #include "pg/server/extension.hpp"
@@ -11,7 +13,7 @@ namespace {
 
 // The third condition is visible_attempts::has.
 constinit statement own_overdue{
-    "SELECT d.attempt::text FROM ql3.dispatches AS d"
+    "SELECT d.attempt::text, d.observe_at FROM ql3.dispatches AS d"
     " WHERE state = 'claimed' AND observe_at <= $1 AND (observe_at, attempt) > ($2, $3::uuid)"
     "   AND (substr(attempt::text, 15, 1) <> '8' OR right(attempt::text, 12) = ANY ($4))"
     "   AND NOT ($6 IS NOT NULL AND EXISTS (SELECT FROM ql3.run_recovery_controls AS c"
@@ -24,6 +26,37 @@ constinit statement own_overdue{
     TEXTARRAYOID,
     INT8OID,
     TIMESTAMPTZOID};
+
+// A search passes every attempt that already waits for a check, and no cursor is stored for a role. So a session
+// resumes where its last search found work. An attempt that commits late can appear before that place, so
+// the whole search is repeated: each time if it is cheap, and otherwise as often as this rate allows.
+constexpr std::int64_t buffers_per_second = 300;
+struct {
+  Oid role;
+  instant from;
+  instant whole_at;
+  std::int64_t pause;  // after whole_at
+} last_search;
+
+std::int64_t buffers_used() { return pgBufferUsage.shared_blks_hit + pgBufferUsage.shared_blks_read; }
+
+rows own_overdue_after(instant time, std::string_view id, const visible_attempts& mine, int limit,
+                       std::optional<instant> due_from) {
+  params to = params().time(statement_time()).time(time).text(id).add(mine.marks()).number(limit);
+  return own_overdue.run(due_from ? to.time(*due_from) : to.null());
+}
+
+rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
+  instant const now = statement_time();
+  bool const resumes =
+      last_search.role == mine.role() && now >= last_search.whole_at && now - last_search.whole_at < last_search.pause;
+  std::int64_t const before = buffers_used();
+  rows found = own_overdue_after(resumes ? last_search.from : instant_min, uuid_text({}), mine, limit, due_from);
+  if (!resumes) last_search = {mine.role(), now, now, (buffers_used() - before) / buffers_per_second * one_second};
+  // Most late commits are late by less than a second.
+  last_search.from = std::min(found.empty() ? now : found.time(0, 2), now - one_second);
+  return found;
+}
 
 // REQUIRES: inside a leaf.
 bool may_have_entry_until(Relation table, Relation index, instant time) {
@@ -41,11 +74,9 @@ bool may_have_entry_until(Relation table, Relation index, instant time) {
 
 listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit,
                                  std::optional<instant> due_from) {
-  params to = params().time(statement_time());
-  if (after.at_start()) to.time(instant_min).text(uuid_text({}));
-  else to.time(after.lost_at).text(after.id_text());
-  to.add(mine.marks()).number(limit);
-  rows const found = own_overdue.run(due_from ? to.time(*due_from) : to.null());
+  rows const found = !after.at_start() ? own_overdue_after(after.lost_at, after.id_text(), mine, limit, due_from)
+                     : due_from        ? resume_search(mine, limit, *due_from)
+                                       : own_overdue_after(instant_min, uuid_text({}), mine, limit, due_from);
   listed_rows listed;
   for (int at = 0; at < found.size();) {
     bounded<wanted_row> wanted;

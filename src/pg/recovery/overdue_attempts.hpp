@@ -10,6 +10,7 @@ bool may_have_overdue_attempts();
 
 // As source_reader::page of the kind dispatch, without the attempts of other roles.
 // With `due_from`, it leaves out the parked attempts, and those that a due scan from that time will find.
+// Beside many of those, an attempt that commits late may be listed only by a later call.
 listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit,
                                  std::optional<instant> due_from);
 

@@ -67,11 +67,13 @@ class visible_attempts {
   bool every() const noexcept { return every_; }
   bool has(std::string_view id) const noexcept;
   bool has(const uuid_value& attempt) const { return every_ || has(uuid_text(attempt)); }
+  Oid role() const noexcept { return role_; }
   Datum marks() const { return text_array(marks_, count_); }
   // 42501 unless every().
   void require_every() const;
 
  private:
+  Oid role_ = GetUserId();
   bool every_ = false;
   std::size_t count_ = 0;
   std::string_view* marks_ = nullptr;  // in the memory of the call
