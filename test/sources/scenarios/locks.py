@@ -304,7 +304,8 @@ def expired_slot_is_not_used(site):
                for state in ("ready", "blocked", "scheduled")},
               {"ready": ["free", "kept", "unlimited"], "blocked": ["deleted", "taken"], "scheduled": []},
               "a job is ready only with a slot, and none is left to the dispatcher, which may discard it")
-    site.same(site.sql("SELECT key, value FROM solid_queue_semaphores ORDER BY key"), [("free", 0), ("kept", 0), ("taken", 0)], "the free slot is taken")
+    site.same(site.sql("SELECT key, value, expires_at > '2030-01-01' FROM solid_queue_semaphores ORDER BY key"),
+              [("free", 0, True), ("kept", 0, True), ("taken", 0, False)], "the free slot is taken, and only a job's own slot is extended")
 
 
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
