@@ -19,7 +19,7 @@ inline constexpr auto dispatch_objects = std::to_array<std::string_view>(
      "ql3_dispatch_extend", "ql3_dispatch_settle", "ql3_dispatch_reassert"});
 
 // The right to write to one of these is enough to change those tables.
-inline constexpr auto doors_to_dispatches = std::to_array<std::string_view>(
+inline constexpr auto dispatch_views = std::to_array<std::string_view>(
     {"dispatch_attempts", "dispatch_candidates", "dispatch_halted", "granted_profiles"});
 
 // Adds the names as a text array, or NULL for everything.

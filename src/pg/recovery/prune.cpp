@@ -28,8 +28,8 @@ constinit statement next_rows{
 constinit statement kinds_with_old_rows{
     "SELECT s.kind, k.pruned_to FROM ql3.recovery_sources AS s LEFT JOIN ql3.recovery_kinds AS k ON k.kind = s.kind"
     " WHERE ARRAY[s.kind] <@ ARRAY(SELECT DISTINCT kind || '' FROM ql3.run_recovery_controls"
-    "                               WHERE state = 'resolved' AND due_at IS NULL AND next_claim_at < $1) ORDER BY "
-    "s.kind",
+    "                               WHERE state = 'resolved' AND due_at IS NULL AND next_claim_at < $1)"
+    " ORDER BY s.kind",
     TIMESTAMPTZOID};
 
 constinit statement write_kind{
