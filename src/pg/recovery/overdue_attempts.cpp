@@ -29,8 +29,9 @@ constinit statement own_overdue{
 
 // A search passes every attempt that already waits for a check, and no cursor is stored for a role. So a session
 // resumes where its last search found work. An attempt that commits late can appear before that place, so
-// the whole search is repeated: each time if it is cheap, and otherwise as often as this rate allows.
+// the whole search is repeated: each time if it is cheap, and otherwise as often as this rate allows, or every minute.
 constexpr std::int64_t buffers_per_second = 300;
+constexpr std::int64_t pause_max = 60 * one_second;
 struct {
   Oid role;
   instant from;
@@ -52,7 +53,10 @@ rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
       last_search.role == mine.role() && now >= last_search.whole_at && now - last_search.whole_at < last_search.pause;
   std::int64_t const before = buffers_used();
   rows found = own_overdue_after(resumes ? last_search.from : instant_min, uuid_text({}), mine, limit, due_from);
-  if (!resumes) last_search = {mine.role(), now, now, (buffers_used() - before) / buffers_per_second * one_second};
+  if (!resumes) {
+    std::int64_t const pause = (buffers_used() - before) / buffers_per_second * one_second;
+    last_search = {mine.role(), now, now, std::min(pause, pause_max)};
+  }
   // Most late commits are late by less than a second.
   last_search.from = std::min(found.empty() ? now : found.time(0, 2), now - one_second);
   return found;
