@@ -1,8 +1,8 @@
 // Search results.
+#include <algorithm>
 #include <set>
+#include <sstream>
 
-#include <boost/algorithm/string/classification.hpp>
-#include <boost/algorithm/string/split.hpp>
 #include <fmt/ranges.h>
 
 #include "cli/base/remedy.hpp"
@@ -105,11 +105,14 @@ class Search {
 };
 
 // "40, 41 42"
-std::vector<std::string> listed_terms(const std::string& list) {
+std::vector<std::string> listed_terms(std::string list) {
+  std::ranges::replace(list, ',', ' ');
+  std::istringstream words(list);
   std::vector<std::string> parts;
-  boost::split(parts, list, boost::is_any_of(", \t\r\n"));
-  std::set<std::string> seen = {""};
-  std::erase_if(parts, [&](const std::string& part) { return !seen.insert(part).second; });
+  std::set<std::string> seen;
+  for (std::string word; words >> word;) {
+    if (seen.insert(word).second) parts.push_back(word);
+  }
   if (parts.size() > rows_per_page) throw HttpError(400, "Search for at most 100 IDs at once.");
   return parts;
 }
