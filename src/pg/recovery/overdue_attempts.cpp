@@ -11,14 +11,14 @@ namespace ql3::pg {
 
 namespace {
 
-// The third condition is visible_attempts::has.
+// The third condition is visible_attempts::has. OFFSET keeps the planner from hashing all controls.
 constinit statement own_overdue{
     "SELECT d.attempt::text, d.observe_at FROM ql3.dispatches AS d"
     " WHERE state = 'claimed' AND observe_at <= $1 AND (observe_at, attempt) > ($2, $3::uuid)"
     "   AND (substr(attempt::text, 15, 1) <> '8' OR right(attempt::text, 12) = ANY ($4))"
     "   AND NOT ($6 IS NOT NULL AND EXISTS (SELECT FROM ql3.run_recovery_controls AS c"
     "             WHERE c.kind = 'dispatch' AND c.id = d.attempt::text AND c.state <> 'resolved'"
-    "               AND (c.due_at >= $6) IS NOT FALSE))"
+    "               AND (c.due_at >= $6) IS NOT FALSE OFFSET 0))"
     " ORDER BY d.observe_at, d.attempt LIMIT $5",
     TIMESTAMPTZOID,
     TIMESTAMPTZOID,
