@@ -48,7 +48,9 @@ std::string quoted_for_shell(std::string_view text) {
 
 std::string sql_for_shell(std::string_view text) {
   std::string word = quoted_for_shell(text);
-  if (word == text || text.find_first_of("\"$`\\!") != std::string_view::npos) return word;
+  // A placeholder is in capitals, and needs quotes for the SQL that replaces it.
+  const bool is_name = word == text && input::lower_case(text) == text;
+  if (is_name || text.find_first_of("\"$`\\!") != std::string_view::npos) return word;
   return fmt::format("\"{}\"", text);
 }
 
