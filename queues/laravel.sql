@@ -6,10 +6,10 @@
 -- their escape anywhere. So the payload is read with spaces in their place.
 -- A dead worker's locks and rate limits outlive it, so a job is due when the default retry_after would have ended.
 -- If its retryUntil ends by then, it does not wait at all, because a job that is due only at that time would fail.
--- A job of a chain or a batch waits even then, because one that meets its lock can count as a success.
--- So does an encrypted job, whose payload hides that.
 -- A pattern reads that number, because a payload that PostgreSQL rejects as JSON must not keep a job from its requeue.
 -- It gets only an excerpt, because its cost grows with the length of the text.
+-- A job of a chain or a batch always waits, because one that meets its lock can count as a success.
+-- So does an encrypted job, whose payload hides whether it has a chain.
 --
 -- Releases: Laravel 8 and later
 -- Schema: public
