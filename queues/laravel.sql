@@ -19,8 +19,8 @@
 -- Queue: queue
 -- Running: reserved_at IS NOT NULL
 -- Requeue: reserved_at = NULL, available_at = CASE
--- Requeue: WHEN substring(pg_catalog.substr(payload::text, pg_catalog.strpos(payload::text, '"retryUntil":'), 40)
--- Requeue: FROM '"retryUntil": ?([0-9]+)')::numeric OPERATOR(pg_catalog.<=) (reserved_at OPERATOR(pg_catalog.+) 90) IS TRUE
+-- Requeue: WHEN substring(pg_catalog.left(pg_catalog.split_part(payload::text, '"retryUntil":', 2), 20)
+-- Requeue: FROM '^ ?([0-9]+)')::numeric OPERATOR(pg_catalog.<=) (reserved_at OPERATOR(pg_catalog.+) 90) IS TRUE
 -- Requeue: AND payload::text OPERATOR(pg_catalog.!~) '"(batchId.";s|chained.";a:[1-9]|command": ?"eyJ)'
 -- Requeue: THEN available_at ELSE reserved_at OPERATOR(pg_catalog.+) 90 END
 -- Former-requeue: reserved_at = NULL
