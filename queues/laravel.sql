@@ -19,9 +19,9 @@
 -- Queue: queue
 -- Running: reserved_at IS NOT NULL
 -- Requeue: reserved_at = NULL, available_at = CASE
--- Requeue: WHEN substring(pg_catalog.left(pg_catalog.split_part(payload::text, '"retryUntil":', 2), 20)
+-- Requeue: WHEN substring(pg_catalog.left(pg_catalog.split_part(payload::text COLLATE pg_catalog."C", '"retryUntil":', 2), 20)
 -- Requeue: FROM '^ ?([0-9]+)')::numeric OPERATOR(pg_catalog.<=) (reserved_at OPERATOR(pg_catalog.+) 90) IS TRUE
--- Requeue: AND payload::text OPERATOR(pg_catalog.!~) '"(batchId.";s|chained.";a:[1-9]|command": ?"eyJ)'
+-- Requeue: AND payload::text COLLATE pg_catalog."C" OPERATOR(pg_catalog.!~) '"(batchId.";s|chained.";a:[1-9]|command": ?"eyJ)'
 -- Requeue: THEN available_at ELSE reserved_at OPERATOR(pg_catalog.+) 90 END
 -- Former-requeue: reserved_at = NULL
 -- Type: pg_catalog.replace(payload::text, E'\\u0000', E'\\u0020')::json OPERATOR(pg_catalog.->>) 'displayName'

@@ -203,6 +203,15 @@ def wait_does_not_outlast_retry_until(site):
 
 
 @scenario(LARAVEL, no_watcher=True)
+def payload_is_searched_under_any_collation(site):
+    site.sql("DROP FUNCTION skip_wait CASCADE")
+    site.sql("CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
+    site.sql("ALTER TABLE jobs ALTER payload TYPE text COLLATE caseless")
+    site.supervise()
+    site.same(delayed_jobs(site, reserve(site, "plain", "ends_soon")), {"plain"}, "both jobs are requeued, each by its retryUntil")
+
+
+@scenario(LARAVEL, no_watcher=True)
 def member_of_a_chain_or_batch_always_waits(site):
     site.sql("DROP FUNCTION skip_wait CASCADE")
     site.supervise()

@@ -213,7 +213,7 @@ SOURCES = (
         job_type="__main__.hold", has_slots=False),
     Declared(
         "laravel", "jobs",
-        find="""SELECT id FROM jobs WHERE strpos(payload, '"' || %(name)s || chr(92) || '";') > 0""",
+        find="""SELECT id FROM jobs WHERE strpos(payload COLLATE "C", '"' || %(name)s || chr(92) || '";') > 0""",
         state="SELECT CASE WHEN reserved_at IS NULL THEN 'waiting' ELSE 'running' END FROM jobs WHERE id = %(id)s",
         default_wait="NEW.reserved_at IS NULL AND NEW.available_at = OLD.reserved_at + 90",
         job_type="Hold", has_slots=False, can_fail=False),
