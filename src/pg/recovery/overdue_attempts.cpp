@@ -62,6 +62,17 @@ rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
   return found;
 }
 
+void add_listed(source_reader& from, const rows& found, listed_rows& listed) {
+  for (int at = 0; at < found.size();) {
+    bounded<wanted_row> wanted;
+    while (at < found.size() && wanted.size() < wanted.capacity())
+      wanted.push_back({keep_text(found.text(at++, 1)), {}, false, {}});
+    from.look_up(wanted.data(), static_cast<int>(wanted.size()));
+    for (const wanted_row& each : wanted)
+      if (each.listed) listed.push_back(each.now);
+  }
+}
+
 // REQUIRES: inside a leaf.
 bool may_have_entry_until(Relation table, Relation index, instant time) {
   if (!index->rd_index->indisvalid || index->rd_opcintype[0] != TIMESTAMPTZOID) return true;
@@ -78,17 +89,16 @@ bool may_have_entry_until(Relation table, Relation index, instant time) {
 
 listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit,
                                  std::optional<instant> due_from) {
-  rows const found = !after.at_start() ? own_overdue_after(after.lost_at, after.id_text(), mine, limit, due_from)
-                     : due_from        ? resume_search(mine, limit, *due_from)
-                                       : own_overdue_after(instant_min, uuid_text({}), mine, limit, due_from);
   listed_rows listed;
-  for (int at = 0; at < found.size();) {
-    bounded<wanted_row> wanted;
-    while (at < found.size() && wanted.size() < wanted.capacity())
-      wanted.push_back({keep_text(found.text(at++, 1)), {}, false, {}});
-    from.look_up(wanted.data(), static_cast<int>(wanted.size()));
-    for (const wanted_row& each : wanted)
-      if (each.listed) listed.push_back(each.now);
+  // An attempt can end before its lookup. Callers take a short list for the last one, so others must replace it.
+  for (place reached = after; static_cast<int>(listed.size()) < limit;) {
+    int const need = limit - static_cast<int>(listed.size());
+    rows const found = !reached.at_start() ? own_overdue_after(reached.lost_at, reached.id_text(), mine, need, due_from)
+                       : due_from          ? resume_search(mine, need, *due_from)
+                                           : own_overdue_after(instant_min, uuid_text({}), mine, need, due_from);
+    add_listed(from, found, listed);
+    if (found.size() < need || from.is_blind()) break;
+    reached = place::of(found.time(need - 1, 2), found.text(need - 1, 1));
   }
   return listed;
 }
