@@ -65,8 +65,12 @@ rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
 void add_listed(source_reader& from, const rows& found, listed_rows& listed) {
   for (int at = 0; at < found.size();) {
     bounded<wanted_row> wanted;
-    while (at < found.size() && wanted.size() < wanted.capacity())
-      wanted.push_back({keep_text(found.text(at++, 1)), {}, false, {}});
+    while (at < found.size() && wanted.size() < wanted.capacity()) {
+      std::string_view const id = found.text(at++, 1);
+      // A late "unknown" moves an attempt to the end, where the next query finds it again.
+      if (std::none_of(listed.begin(), listed.end(), [&](const facts& each) { return each.id == id; }))
+        wanted.push_back({keep_text(id), {}, false, {}});
+    }
     from.look_up(wanted.data(), static_cast<int>(wanted.size()));
     for (const wanted_row& each : wanted)
       if (each.listed) listed.push_back(each.now);
