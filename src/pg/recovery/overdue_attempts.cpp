@@ -62,18 +62,19 @@ rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
   return found;
 }
 
+// A late "unknown" moves an attempt to the end, where a later query finds it again. It is listed only once,
+// and only at the place where it was found, because callers continue from there.
 void add_listed(source_reader& from, const rows& found, listed_rows& listed) {
   for (int at = 0; at < found.size();) {
     bounded<wanted_row> wanted;
-    while (at < found.size() && wanted.size() < wanted.capacity()) {
-      std::string_view const id = found.text(at++, 1);
-      // A late "unknown" moves an attempt to the end, where the next query finds it again.
+    for (; at < found.size() && wanted.size() < wanted.capacity(); ++at) {
+      std::string_view const id = found.text(at, 1);
       if (std::none_of(listed.begin(), listed.end(), [&](const facts& each) { return each.id == id; }))
-        wanted.push_back({keep_text(id), {}, false, {}});
+        wanted.push_back({keep_text(id), found.time(at, 2), false, {}});
     }
     from.look_up(wanted.data(), static_cast<int>(wanted.size()));
     for (const wanted_row& each : wanted)
-      if (each.listed) listed.push_back(each.now);
+      if (each.listed && each.now.lost_at == each.lost_at) listed.push_back(each.now);
   }
 }
 
@@ -94,7 +95,8 @@ bool may_have_entry_until(Relation table, Relation index, instant time) {
 listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit,
                                  std::optional<instant> due_from) {
   listed_rows listed;
-  // An attempt can end before its lookup. Callers take a short list for the last one, so others must replace it.
+  // An attempt can end or move before its lookup. Callers take a short list for the last one, so others must replace
+  // it.
   for (place reached = after; static_cast<int>(listed.size()) < limit;) {
     int const need = limit - static_cast<int>(listed.size());
     rows const found = !reached.at_start() ? own_overdue_after(reached.lost_at, reached.id_text(), mine, need, due_from)
