@@ -44,7 +44,7 @@ std::int64_t buffers_used() { return pgBufferUsage.shared_blks_hit + pgBufferUsa
 rows own_overdue_after(instant time, std::string_view id, const visible_attempts& mine, int limit,
                        std::optional<instant> due_from) {
   params to = params().time(statement_time()).time(time).text(id).add(mine.marks()).number(limit);
-  return own_overdue.run(due_from ? to.time(*due_from) : to.null());
+  return own_overdue.run(due_from ? to.time(*due_from) : to.null(), 0, sight::stable);
 }
 
 rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
@@ -60,22 +60,6 @@ rows resume_search(const visible_attempts& mine, int limit, instant due_from) {
   // Most late commits are late by less than a second.
   last_search.from = std::min(found.empty() ? now : found.time(0, 2), now - one_second);
   return found;
-}
-
-// A late "unknown" moves an attempt to the end, where a later query finds it again. It is listed only once,
-// and only at the place where it was found, because callers continue from there.
-void add_listed(source_reader& from, const rows& found, listed_rows& listed) {
-  for (int at = 0; at < found.size();) {
-    bounded<wanted_row> wanted;
-    for (; at < found.size() && wanted.size() < wanted.capacity(); ++at) {
-      std::string_view const id = found.text(at, 1);
-      if (std::none_of(listed.begin(), listed.end(), [&](const facts& each) { return each.id == id; }))
-        wanted.push_back({keep_text(id), found.time(at, 2), false, {}});
-    }
-    from.look_up(wanted.data(), static_cast<int>(wanted.size()));
-    for (const wanted_row& each : wanted)
-      if (each.listed && each.now.lost_at == each.lost_at) listed.push_back(each.now);
-  }
 }
 
 // REQUIRES: inside a leaf.
@@ -94,18 +78,25 @@ bool may_have_entry_until(Relation table, Relation index, instant time) {
 
 listed_rows own_overdue_attempts(source_reader& from, const visible_attempts& mine, const place& after, int limit,
                                  std::optional<instant> due_from) {
+  // The search and the lookups share a new snapshot. Otherwise a late outcome could end or move an attempt between
+  // them, and callers take a short list for the last one. After an error, the rollback pops it.
+  call([] {
+    CommandCounterIncrement();
+    PushActiveSnapshot(GetTransactionSnapshot());
+  });
+  rows const found = !after.at_start() ? own_overdue_after(after.lost_at, after.id_text(), mine, limit, due_from)
+                     : due_from        ? resume_search(mine, limit, *due_from)
+                                       : own_overdue_after(instant_min, uuid_text({}), mine, limit, due_from);
   listed_rows listed;
-  // An attempt can end or move before its lookup. Callers take a short list for the last one, so others must replace
-  // it.
-  for (place reached = after; static_cast<int>(listed.size()) < limit;) {
-    int const need = limit - static_cast<int>(listed.size());
-    rows const found = !reached.at_start() ? own_overdue_after(reached.lost_at, reached.id_text(), mine, need, due_from)
-                       : due_from          ? resume_search(mine, need, *due_from)
-                                           : own_overdue_after(instant_min, uuid_text({}), mine, need, due_from);
-    add_listed(from, found, listed);
-    if (found.size() < need || from.is_blind()) break;
-    reached = place::of(found.time(need - 1, 2), found.text(need - 1, 1));
+  for (int at = 0; at < found.size();) {
+    bounded<wanted_row> wanted;
+    while (at < found.size() && wanted.size() < wanted.capacity())
+      wanted.push_back({keep_text(found.text(at++, 1)), {}, false, {}});
+    from.look_up(wanted.data(), static_cast<int>(wanted.size()), sight::stable);
+    for (const wanted_row& each : wanted)
+      if (each.listed) listed.push_back(each.now);
   }
+  call([] { PopActiveSnapshot(); });
   return listed;
 }
 
