@@ -34,7 +34,9 @@ def check_functions(site):
     site.ok(len(functions) > 50, "the source's functions are found")
     errors = []
     for function, *trigger, arguments in functions:
-        kind = site.own("source") if "few_jobs" in function else site.source.table if ROWS & set(arguments or ()) else id_type
+        # Solid Queue's job table is that of its claims, but seek_slot takes the job itself.
+        table = "solid_queue_jobs" if "seek_slot" in function else site.source.table
+        kind = site.own("source") if "few_jobs" in function else table if ROWS & set(arguments or ()) else id_type
         errors += [error for error, in site.admin.rows(ERRORS, function, *trigger, kind, id_type)]
     site.same(errors, [], "plpgsql_check finds no error")
 
