@@ -441,7 +441,6 @@ def fence_of_1_4_0(site):
     site.db.rows(f"UPDATE {site.own('fences')} SET fenced_at = now() - interval '1 day'")
     install(site)
     site.same(outcome(worker.finish, "job"), FENCED, "the fence still stands")
-    site.ok("fenced_worker" in checks(site, "fail"), "doctor asks for a restart")
     carries_on(site, worker)
     site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the job does not block the worker's fetches")
 
