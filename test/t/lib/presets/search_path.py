@@ -6,7 +6,8 @@ FUNCTIONS = """
 SELECT proname::text, prosrc, prorettype = 'trigger'::regtype FROM pg_proc
  WHERE proname ~ '^ql3_' AND pronamespace::regnamespace::text ~ '^ql3_queue_' AND coalesce(proconfig::text, '') !~ 'search_path'"""
 HARMLESS = r"--.*|'[^']*'|OPERATOR\(pg_catalog\.\S+\)|:=|\w+ = (excluded\.|NULL)|(pg_catalog|ql3_queue_\w+)\.\w+"
-KEYWORDS = {"if", "and", "conflict", "coalesce", "integer"}
+# The grammar resolves the type names among these in pg_catalog.
+KEYWORDS = {"if", "and", "conflict", "coalesce", "integer", "boolean"}
 
 
 def unqualified_names(ask):
