@@ -1,7 +1,7 @@
 // add JOB...        migrates, and adds jobs that run until the table gate has a row
 // work SLOTS        runs jobs; "own-pool" uses the application's pool
 // noop COUNT BATCH  adds and runs empty jobs, then exits
-// dead-letter       fails one job into a dead letter queue, and exits while a second is active
+// dead-letter POLICY [KEY]  fails one job into a dead letter queue of that policy, and exits while a second is active
 // OWN_RECOVERY=1 enables the shortest heartbeats that pg-boss allows.
 // BOSS_URL is for "ql3 run --tag-url".
 import os from "node:os";
@@ -38,10 +38,14 @@ if (what === "add") {
   }
   process.exit();
 } else if (what === "dead-letter") {
-  await boss.createQueue("letters", { retryLimit: 7, retryDelay: 3, expireInSeconds: 77, partition: true });
+  await boss.createQueue("last");
+  await boss.createQueue("letters", {
+    retryLimit: 7, retryDelay: 3, retryBackoff: true, retryDelayMax: 9, expireInSeconds: 77, partition: true,
+    deadLetter: "last", policy: words[0], notify: true,
+  });
   await boss.createQueue("doomed", { deadLetter: "letters", partition: true });
   for (const fails of [true, false]) {
-    const id = await boss.send("doomed", { invoice: 17 }, { retryLimit: 0, priority: 4, singletonKey: "key" });
+    const id = await boss.send("doomed", { invoice: 17 }, { retryLimit: 0, priority: 4, singletonKey: words[1] });
     await boss.fetch("doomed");
     if (fails) await boss.fail("doomed", id, { message: "failed" });
   }
