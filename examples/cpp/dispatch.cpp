@@ -3,7 +3,7 @@
 // however long that takes.
 //
 //   dispatch CONNINFO REQUEST ITEM URL        exits as `ql3 dispatch` does
-//   g++ -std=c++20 dispatch.cpp -o dispatch $(pkg-config --cflags --libs ql3 libcurl)
+//   g++ -std=c++23 dispatch.cpp -o dispatch $(pkg-config --cflags --libs ql3 libcurl)
 #include <exception>
 #include <iostream>
 #include <set>

@@ -3,7 +3,7 @@
 // takes an exception of the probe for the verdict unknown. Run one on every host that has workers.
 //
 //   supervisor CONNINFO NAME
-//   g++ -std=c++20 supervisor.cpp -o supervisor $(pkg-config --cflags --libs ql3)
+//   g++ -std=c++23 supervisor.cpp -o supervisor $(pkg-config --cflags --libs ql3)
 #include <cerrno>
 #include <climits>
 #include <csignal>

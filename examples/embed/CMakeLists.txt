@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(embed LANGUAGES CXX)
 
 find_package(ql3 1.0 REQUIRED)

@@ -4,7 +4,7 @@
 //   embed CONNINFO FOLDER        judges the lost targets of kind "job" until none can be judged
 //
 // Built against an installed ql3 with CMake (see CMakeLists.txt) or without:
-//   g++ -std=c++20 embed.cpp -o embed $(pkg-config --cflags --libs ql3)
+//   g++ -std=c++23 embed.cpp -o embed $(pkg-config --cflags --libs ql3)
 #include <cerrno>
 #include <cstdio>
 #include <exception>

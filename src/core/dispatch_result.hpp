@@ -32,8 +32,7 @@ inline constexpr std::string_view interrupted_mark = "ql3:interrupted";
 inline constexpr std::string_view left_running_mark = " still runs as process ";
 
 constexpr bool was_left_running(std::string_view detail) noexcept {
-  return detail.starts_with(interrupted_mark) &&
-         detail.find(left_running_mark) != std::string_view::npos;
+  return detail.starts_with(interrupted_mark) && detail.contains(left_running_mark);
 }
 
 // The outcome that asks for interrupted_mark. An extension before 1.6.0 rejects it.

@@ -38,7 +38,7 @@ std::string dsn_in_use() { return database_in_use().dsn.value_or(""); }
 std::string quoted_for_shell(std::string_view text) {
   const bool plain = !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view("-_.:/@+").find(c) != std::string_view::npos;
+           std::string_view("-_.:/@+").contains(c);
   });
   if (plain) return std::string(text);
   std::string word = "'";

@@ -22,7 +22,7 @@ std::string readable_type(const std::string& type) {
     return fmt::format("N ({})", CLI::detail::find_and_replace(range, " - ", ".."));
   }
   if (name == "INT" || name == "UINT") return "N";
-  if (name == type || type.find("..") == std::string::npos) return type;
+  if (name == type || !type.contains("..")) return type;
   return fmt::format("{} ({})", name, type.substr(name.size() + 1));
 }
 

@@ -44,7 +44,7 @@ bool has_secret_parameter(std::string_view text) {
 
 bool dsn_may_hold_secret(const std::string& dsn) {
   // A URL can encode any name.
-  if (has_secret_parameter(dsn) || dsn.find('%') != std::string::npos) return true;
+  if (has_secret_parameter(dsn) || dsn.contains('%')) return true;
   const std::size_t at = dsn.rfind('@');
   return at != std::string::npos && dsn.find(':', dsn.find(':') + 1) < at;
 }

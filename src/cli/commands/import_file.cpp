@@ -148,7 +148,7 @@ Places columns_named(const Fields& header, const Fields& names, const Fields& fa
 // Of only three columns, a part of two names is enough.
 std::optional<FileLayout> layout_of_three(const Fields& header, char separator) {
   const auto has = [&](std::size_t at, std::string_view part) {
-    return input::lower_case(header[at]).find(part) != std::string::npos;
+    return input::lower_case(header[at]).contains(part);
   };
   FileLayout layout{separator};
   const auto& places = layout.places;

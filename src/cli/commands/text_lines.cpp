@@ -96,7 +96,7 @@ std::optional<std::string> TextLines::next() {
   std::string line = in_utf8(units_.substr(0, length));
   units_.erase(0, length);
   line.erase(line.find_last_not_of("\r\n") + 1);
-  if (line.find('\0') != std::string::npos) reject("contains a NUL byte");
+  if (line.contains('\0')) reject("contains a NUL byte");
   if (line.size() > line_max) reject(too_long());
   if (!input::is_valid_utf8(line)) reject("is not valid UTF-8; save the file as UTF-8 or UTF-16");
   // Files that were joined with cat have a mark on a later line too.

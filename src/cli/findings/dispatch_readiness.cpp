@@ -70,7 +70,7 @@ std::optional<Finding> DispatchReadiness::lost_permit(Connection& control) const
   if (!fault_.empty()) return unchecked_permits(fault_);
   if (!halt_) return std::nullopt;
   // The check also fails if it raises an error. Only a halt has this function as its remedy.
-  if (halt_->remedy.find("ql3.ql3_confirm_promotion(") == std::string::npos)
+  if (!halt_->remedy.contains("ql3.ql3_confirm_promotion("))
     return unchecked_permits(halt_->detail);
   if (continues_after_loss(control)) {
     return warning("lost_permit",

@@ -37,7 +37,7 @@ void read_supervisors(Connection& connection, std::map<std::string, Supervision>
     Supervision& kind = kinds[row[0]];
     kind.seen = row.age(3);
     const std::string probe = row[2];
-    const bool sees_processes = probe.find("process:") != std::string::npos;
+    const bool sees_processes = probe.contains("process:");
     kind.has_pod_probe |= probe.starts_with("kubernetes:");
     kind.has_custom_probe |= !sees_processes && !probe.starts_with("kubernetes:");
     // The default name of a supervisor begins with its host.

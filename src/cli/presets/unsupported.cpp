@@ -25,7 +25,7 @@ SELECT at - 1
 // have the last word of the preset's name, as river_job and pgboss.job do.
 bool is_named_after_library(const Queue& queue) {
   const std::string word = queue.preset.name.substr(queue.preset.name.rfind('-') + 1);
-  return (queue.schema + "." + queue.preset.table).find(word) != std::string::npos;
+  return (queue.schema + "." + queue.preset.table).contains(word);
 }
 
 // Looking for a preset's tables costs far more than this.

@@ -42,8 +42,7 @@ bool uses_database_port(const std::string& process, const std::vector<OpenSocket
   const char* const variable = std::getenv("DATABASE_URL");
   const std::string url = variable == nullptr ? "" : variable;
   return std::ranges::any_of(ports, [&](int port) {
-    return database_ports.contains(port) ||
-           url.find(':' + std::to_string(port) + '/') != std::string::npos;
+    return database_ports.contains(port) || url.contains(':' + std::to_string(port) + '/');
   });
 }
 
@@ -52,8 +51,7 @@ bool uses_database_port(const std::string& process, const std::vector<OpenSocket
 bool has_unix_client(const std::string& process, const std::vector<OpenSocket>& sockets) {
   const std::string list = proc_entry_file(process, "net/unix").value_or("");
   return std::ranges::any_of(sockets, [&](const OpenSocket& socket) {
-    return is_private_socket(socket) &&
-           list.find(' ' + std::to_string(socket.inode) + '\n') != std::string::npos;
+    return is_private_socket(socket) && list.contains(' ' + std::to_string(socket.inode) + '\n');
   });
 }
 

@@ -40,7 +40,7 @@ bool only_waits_for(const std::string& shell, const std::string& child) {
   if (line.starts_with(". ") || line.starts_with("source ") || line.starts_with("eval "))
     return false;
   const std::size_t last_join = line.rfind("&& ");
-  if (last_join == std::string::npos) return line.find("&&") == std::string::npos;
+  if (last_join == std::string::npos) return !line.contains("&&");
   return command_text(child).ends_with(line.substr(last_join + 3));
 }
 

@@ -113,7 +113,7 @@ void send_notification(const Descriptor& socket, const std::string& address, Not
 // If the worker became the unit's main process, systemd would kill the wrapper before it could
 // record the worker's exit.
 std::string without_main_pid(const std::string& text) {
-  if (text.find("MAINPID") == std::string::npos) return text;
+  if (!text.contains("MAINPID")) return text;
   std::string kept;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {

@@ -58,7 +58,7 @@ std::string remedy_unless_outage(const StoreError& error, const ConnectionOption
   if (!error.sqlstate().empty())
     return "check the locks and privileges on the table of incarnations";
   // With several hosts in the connection string, a standby responds while the primary is down.
-  if (connection_setting(database, "host").find(',') != std::string::npos) return {};
+  if (connection_setting(database, "host").contains(',')) return {};
   return responds_to_ping(database) ? go_direct : "";
 }
 

@@ -18,7 +18,7 @@ rlim_t mark_of_tag(const std::string& tag) {
 }
 
 bool proc_file_contains(const ProcessEntry& entry, const char* file, const std::string& text) {
-  return proc_entry_file(entry.name, file).value_or("").find(text) != std::string::npos;
+  return proc_entry_file(entry.name, file).value_or("").contains(text);
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ bool has_tagged_process(const std::string& tag, std::uint64_t since) {
 
 bool proc_shows_every_process() {
   const std::string mounts = proc_entry_file("self", "mounts").value_or("hidepid");
-  return mounts.find("hidepid") == std::string::npos && proc_entry_file("1", "limits");
+  return !mounts.contains("hidepid") && proc_entry_file("1", "limits");
 }
 
 }  // namespace ql3::cli::wrapper

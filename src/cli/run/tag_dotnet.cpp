@@ -37,7 +37,7 @@ bool is_foreign_to_npgsql(std::string_view key) {
 }  // namespace
 
 std::optional<std::string> tagged_dotnet_string(std::string_view text, std::string_view name) {
-  if (text.find(';') == std::string_view::npos) return std::nullopt;
+  if (!text.contains(';')) return std::nullopt;
   std::string tagged;
   bool has_host = false;
   for (;;) {
@@ -52,7 +52,7 @@ std::optional<std::string> tagged_dotnet_string(std::string_view text, std::stri
     if (is_foreign_to_npgsql(key)) return std::nullopt;
     if (key == "host" || key == "server") {
       // libpq's "host=db password=a;b=c".
-      if (text.substr(equals + 1, *length).find('=') != std::string_view::npos) return std::nullopt;
+      if (text.substr(equals + 1, *length).contains('=')) return std::nullopt;
       has_host = true;
     }
     const std::string_view setting = text.substr(0, equals + 1 + *length);

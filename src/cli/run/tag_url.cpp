@@ -46,11 +46,10 @@ std::string_view remedy_in_code(std::string_view scheme) {
 // Frameworks have many spellings, such as postgis, pgsql and postgresql+psycopg. node-postgres
 // uses "socket".
 bool names_postgresql(std::string_view scheme) {
-  if (scheme.find(':') != std::string_view::npos) return false;
+  if (scheme.contains(':')) return false;
   scheme = scheme.substr(0, scheme.find('+'));
   constexpr std::array parts = {"postg", "pg", "psql", "timescale", "socket"};
-  return std::ranges::any_of(
-      parts, [scheme](const char* part) { return scheme.find(part) != std::string_view::npos; });
+  return std::ranges::any_of(parts, [scheme](const char* part) { return scheme.contains(part); });
 }
 
 // The position of the query, or the URL's length. libpq and SQLAlchemy accept a "?" in the
@@ -87,7 +86,7 @@ std::string tagged_jdbc_url(std::string_view url, std::string_view name) {
   const std::size_t query = std::min(url.find('?'), url.size());
   std::string tagged = with_name_parameter(url, query, "ApplicationName=", name);
   // Without this, older pgjdbc releases set the name after connecting, as a pooler would.
-  if (tagged.find("&assumeMinServerVersion=") == std::string::npos) {
+  if (!tagged.contains("&assumeMinServerVersion=")) {
     tagged += "&assumeMinServerVersion=13";
   }
   return tagged;
@@ -108,7 +107,7 @@ TaggedUrl tagged_url(std::string_view url, std::string_view name) {
   if (const std::string_view remedy = remedy_in_code(scheme); !remedy.empty()) {
     return {{}, fmt::format("is unchanged, because {}", remedy)};
   }
-  if (scheme.starts_with("jdbc") && scheme.find(":postgresql") != std::string::npos) {
+  if (scheme.starts_with("jdbc") && scheme.contains(":postgresql")) {
     return {tagged_jdbc_url(text, name).append(line_end), {}};
   }
   if (!names_postgresql(scheme)) return {{}, "is not a URL of a known PostgreSQL driver"};

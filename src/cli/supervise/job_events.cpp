@@ -36,7 +36,7 @@ std::string wrapped_worker_name(const JobFacts& facts) {
 
 std::string cause_of_loss(const TargetReport& report, const JobFacts& facts) {
   // Most evidence is not from "ql3 run", and parsing all of it would slow down recovery.
-  if (facts.evidence.find(R"("incarnation":"ql3:)") != std::string::npos) {
+  if (facts.evidence.contains(R"("incarnation":"ql3:)")) {
     const auto evidence = nlohmann::json::parse(facts.evidence, nullptr, false);
     const std::string worker = "its worker " + wrapped_worker_name(facts);
     const char* const shutdown = evidence.contains("shutdown") ? " was shut down, and" : "";
@@ -88,7 +88,7 @@ std::string describe_retry(const std::string& job, const TargetReport& report) {
 }  // namespace
 
 std::string presumption_rule_in(const std::string& evidence) {
-  if (evidence.find("presumed") == std::string::npos) return {};  // spares most jobs the parsing
+  if (!evidence.contains("presumed")) return {};  // spares most jobs the parsing
   const auto facts = nlohmann::json::parse(evidence, nullptr, false);
   if (!facts.contains("ended") || facts["ended"] != "presumed") return {};
   return facts.contains("rule") && facts["rule"].is_string() ? facts["rule"].get<std::string>()

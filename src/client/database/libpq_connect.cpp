@@ -31,10 +31,7 @@ StoreError why_unreachable(std::string_view message) {
     std::string_view phrase;
     std::string_view cause = {};
   };
-  // One by one: g++ 10 cannot take them all in.
-  constexpr StoreCode unreachable = StoreCode::unreachable, read_only = StoreCode::read_only;
-  constexpr StoreCode exhausted = StoreCode::exhausted, invalid = StoreCode::invalid;
-  constexpr StoreCode shutting_down = StoreCode::shutting_down;
+  using enum StoreCode;
   static constexpr std::string_view bad_string = "the connection string is not valid";
   static constexpr Known known[] = {
       // With several hosts, a full primary matters more than the standby that was tried before it.
@@ -86,15 +83,14 @@ StoreError why_unreachable(std::string_view message) {
   for (const std::string& keyword : input::libpq_keywords()) {
     if (message.starts_with("invalid " + keyword + " ") ||
         message.starts_with("invalid \"" + keyword + "\"") ||
-        message.find("for connection option \"" + keyword + "\"") != std::string_view::npos) {
+        message.contains("for connection option \"" + keyword + "\"")) {
       return {invalid, fmt::format("{}: check the value of {}", bad_string, keyword)};
     }
   }
   // What libpq refuses before it connects to any server begins with this word.
   if (message.substr(0, 8) == "invalid ") return {invalid, bad_string};
   for (const Known& entry : known) {
-    if (message.find(entry.word) != std::string_view::npos)
-      return {entry.code, entry.phrase, entry.cause};
+    if (message.contains(entry.word)) return {entry.code, entry.phrase, entry.cause};
   }
   return {unreachable, "the database cannot be reached"};
 }
@@ -148,8 +144,7 @@ LibpqConnection open_libpq(ConnectionOptions& options, Clock::Length limit,
   if (PQstatus(link.get()) != CONNECTION_OK) {
     const std::string_view message = PQerrorMessage(link.get());
     // libpq gives the reason only for sslrootcert=system, and only from version 16 on.
-    if (message.find("certificate verify failed\n") != std::string_view::npos &&
-        certificate_has_expired(names, values)) {
+    if (message.contains("certificate verify failed\n") && certificate_has_expired(names, values)) {
       throw StoreError(StoreCode::unreachable, expired, failure_word::certificate);
     }
     report_login(options.dsn, is_login_rejection(why_unreachable(message)));
@@ -190,7 +185,7 @@ bool may_be_on_former_primary(PGconn* connection) {
 
 bool lists_several_hosts(PGconn* connection) {
   input::LibpqSettings settings = input::libpq_settings_of(connection);
-  return (settings["host"] + settings["hostaddr"]).find(',') != std::string::npos;
+  return (settings["host"] + settings["hostaddr"]).contains(',');
 }
 
 LibpqConnection open_preferring_writes(ConnectionOptions& options, Clock::Length limit,

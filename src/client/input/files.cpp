@@ -75,7 +75,7 @@ std::string describe_script_problem(const std::string& program) {
     return "a byte order mark (BOM) precedes its #! line; save it without one";
   }
   const std::string line = head.substr(0, head.find('\n'));
-  if (line.find('\r') != std::string::npos) {
+  if (line.contains('\r')) {
     return "its #! line ends with a carriage return; convert the line ends from CRLF to LF";
   }
   std::string interpreter;

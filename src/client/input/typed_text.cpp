@@ -79,7 +79,7 @@ std::string lower_case(std::string_view text) {
 }
 
 bool contains_in_any_case(std::string_view text, std::string_view part) {
-  return lower_case(text).find(lower_case(part)) != std::string::npos;
+  return lower_case(text).contains(lower_case(part));
 }
 
 }  // namespace ql3::input

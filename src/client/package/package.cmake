@@ -24,7 +24,7 @@ target_link_options(libql3 PRIVATE -Wl,--version-script=${ql3_package}/exports.m
 if(NOT SAN)
   target_link_options(libql3 PRIVATE -Wl,-z,defs)
 endif()
-target_compile_features(libql3 INTERFACE cxx_std_20)
+target_compile_features(libql3 INTERFACE cxx_std_23)
 target_include_directories(libql3 INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 
 file(RELATIVE_PATH up_from_pkgconfig /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)

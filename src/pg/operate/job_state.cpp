@@ -100,7 +100,7 @@ instant next_look(const locked_control& control) {
   return control.owner ? later(control.reservation_end(), -next_owner_time) : control.control.next_claim_at;
 }
 
-const job_check& decisive_check(const job_check& surveyed, const job_check& claimed) {
+job_check decisive_check(const job_check& surveyed, const job_check& claimed) {
   // A supervisor that cannot see a worker does not contradict one that can.
   if (claimed.fresh && claimed.result == job_state::alive && surveyed.result == job_state::unknown) return claimed;
   return surveyed.fresh || surveyed.at > std::max(claimed.at, claimed.handed_over_at) ? surveyed : claimed;

@@ -134,8 +134,7 @@ std::string QueueReader::evaluate(const presets::Queue& queue, const std::string
     obstacles_[queue.owner] = watch::login_obstacle(connection_, queue.owner);
   }
   const std::string obstacle = obstacles_[queue.owner];
-  const bool has_option =
-      query.find("@waiting@") != std::string::npos || query.find("@due@") != std::string::npos;
+  const bool has_option = query.contains("@waiting@") || query.contains("@due@");
   const bool needs_path =
       has_option && queue.settings.table && !queue.settings.table->options.waiting.empty();
   const std::string settings =

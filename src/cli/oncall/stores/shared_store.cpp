@@ -121,7 +121,7 @@ std::vector<oncall::Target> SharedStore::select(const std::string& state,
   // Only a custom probe leaves a claim that waits. As on a watcher's host, the jobs of a worker
   // that is known to be alive have no claim at all.
   const auto accepts = [&](const oncall::Job& job) {
-    if (job.state == "parked" || job.probe_note.find(matching) == std::string::npos) return false;
+    if (job.state == "parked" || !job.probe_note.contains(matching)) return false;
     return job.probe_note.empty() ? state == "available" && job.state != "alive" : state == "retry";
   };
   for (const oncall::Job& job : scan({.limit = static_cast<std::size_t>(limit)}, accepts))

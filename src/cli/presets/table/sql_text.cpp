@@ -137,7 +137,7 @@ class SqlScanner {
     for (char& each : value) {
       if (each >= 'A' && each <= 'Z') each = static_cast<char>(each - 'A' + 'a');
     }
-    const bool has_dollar = value.find('$') != std::string::npos;
+    const bool has_dollar = value.contains('$');
     return {TokenType::word, value, has_dollar ? sql_identifier(value) : written};
   }
 

@@ -44,7 +44,7 @@ std::string percent_decode(std::string_view text) {
   const int size = static_cast<int>(text.size());
   decoded.resize(
       static_cast<std::size_t>(mg_url_decode(text.data(), size, decoded.data(), size + 1, 1)));
-  if (decoded.find('\0') != std::string::npos) throw HttpError(400, "A field contains a NUL byte.");
+  if (decoded.contains('\0')) throw HttpError(400, "A field contains a NUL byte.");
   return decoded;
 }
 

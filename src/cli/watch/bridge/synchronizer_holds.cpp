@@ -127,7 +127,7 @@ Result Synchronizer::call_shared(Tracked& kind, const std::string& changes) {
   } catch (const StoreError& error) {
     if (error.code() != StoreCode::not_ready) throw;
     // The last kind takes that table with it.
-    kind.is_detached = error.server().message.find("ql3_watch_sources") != std::string::npos;
+    kind.is_detached = error.server().message.contains("ql3_watch_sources");
     if (!kind.is_detached) {
       throw StoreError(
           error.sqlstate(),

@@ -35,7 +35,7 @@ std::string in_cluster_server() {
   const char* const host = std::getenv("KUBERNETES_SERVICE_HOST");
   const char* const port = std::getenv("KUBERNETES_SERVICE_PORT");
   if (host == nullptr || port == nullptr) return {};
-  const bool ipv6 = std::string_view(host).find(':') != std::string_view::npos;
+  const bool ipv6 = std::string_view(host).contains(':');
   return ipv6 ? fmt::format("https://[{}]:{}", host, port)
               : fmt::format("https://{}:{}", host, port);
 }

@@ -63,7 +63,7 @@ bool matches_hostname(const PodReference& reference, const Pod& pod) {
 
 PodReference pod_reference(const Worker& worker) {
   if (!worker.pod_uid.empty()) return {Form::uid, worker.pod_uid};
-  if (worker.pod.find('=') != std::string::npos) return {Form::label, worker.pod};
+  if (worker.pod.contains('=')) return {Form::label, worker.pod};
   const bool truncated = worker.host_truncated && !worker.pod_stated;
   return {truncated ? Form::host_prefix : Form::host, normalized_host(worker.pod)};
 }
@@ -71,7 +71,7 @@ PodReference pod_reference(const Worker& worker) {
 Match match_pod(const PodReference& reference, const Pod& pod) {
   if (reference.form == Form::uid) return reference.text == pod.uid ? Match::unique : Match::none;
   if (reference.form == Form::label) {
-    const bool labelled = pod.labels.find(fmt::format(",{},", reference.text)) != std::string::npos;
+    const bool labelled = pod.labels.contains(fmt::format(",{},", reference.text));
     return labelled ? Match::reusable : Match::none;
   }
   if (reference.text == pod.name) return pod.random_name ? Match::unique : Match::reusable;

@@ -107,7 +107,7 @@ std::vector<PodPtr> PodTable::find(const PodReference& reference) {
     const std::string label =
         fmt::format(",{}=", reference.text.substr(0, reference.text.find('=')));
     const auto has_label = [&](const auto& entry) {
-      return entry.second.pod->labels.find(label) != std::string::npos;
+      return entry.second.pod->labels.contains(label);
     };
     if (!indexed_labels_.contains(label) && std::any_of(pods_.begin(), pods_.end(), has_label)) {
       indexed_labels_.insert(label);

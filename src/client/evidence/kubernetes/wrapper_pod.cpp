@@ -19,9 +19,8 @@ std::optional<Worker> wrapper_as_pod(const Worker& worker) {
   const bool is_open = worker.is_wrapper_running() || state == "lapsed" || state == "presumed" ||
                        worker.silence.was_shut_down;
   // A host name is text of the wrapper's choice, and must not pass for a label.
-  if (!is_open || worker.wrapper_host.empty() ||
-      worker.wrapper_host.find('=') != std::string::npos || worker.wrapper_host == worker.pod ||
-      !worker.pod_uid.empty()) {
+  if (!is_open || worker.wrapper_host.empty() || worker.wrapper_host.contains('=') ||
+      worker.wrapper_host == worker.pod || !worker.pod_uid.empty()) {
     return std::nullopt;
   }
   Worker wrapper = worker;

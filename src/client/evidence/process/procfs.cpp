@@ -134,7 +134,7 @@ bool is_frozen_by_cgroup(std::int64_t pid) {
     const std::string path = line.substr(std::min(line.find('/'), line.size()));
     if (line.starts_with("0::/")) {
       const ProcFile events = read_proc_file(fmt::format("/sys/fs/cgroup{}/cgroup.events", path));
-      if (events.text.find("frozen 1") != std::string::npos) return true;
+      if (events.text.contains("frozen 1")) return true;
     } else if (line.ends_with(":freezer:" + path)) {
       const ProcFile state =
           read_proc_file(fmt::format("/sys/fs/cgroup/freezer{}/freezer.state", path));
