@@ -1,9 +1,10 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import typescript from "typescript-eslint";
 
 const nodeGlobals = ["AbortController", "AbortSignal", "URL", "console", "performance", "process"];
 
-export default typescript.config(
+export default defineConfig(
   { ignores: ["dist"] },
   js.configs.recommended,
   { files: ["**/*.mjs"], languageOptions: { globals: Object.fromEntries(nodeGlobals.map((name) => [name, "readonly"])) } },

@@ -1,6 +1,6 @@
 module ql3.invalid/examples
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/google/uuid v1.6.0
@@ -12,8 +12,8 @@ require (
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.4 // indirect
-	golang.org/x/sync v0.22.0 // indirect
-	golang.org/x/text v0.41.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace ql3.invalid/ql3 => ../../clients/go

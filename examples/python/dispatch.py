@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Posts to URL at most once for this item of this request, with the once() of clients/python.
 
     dispatch.py DSN REQUEST ITEM URL        exit codes as those of `ql3 dispatch`

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A supervisor with psycopg2: checks the jobs of kind "job" until none can be claimed.
 
     psycopg2_supervisor.py DSN NAME

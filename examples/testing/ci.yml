@@ -4,12 +4,12 @@ on: push
 jobs:
   tests:
     runs-on: ubuntu-latest
-    container: debian:12
+    container: python:3.15
     env:
       LANG: C.UTF-8  # without a locale, the server's encoding would be SQL_ASCII
       SHOP_PASSWORD: shop
     steps:
-      - run: apt-get update && apt-get install -y git make python3-psycopg python3-pytest-xdist
+      - run: pip install 'psycopg[binary]' pytest-xdist
       - uses: actions/checkout@v4
         with:
           submodules: true

@@ -8,12 +8,11 @@ import os
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Callable, TypeVar
 
-T = TypeVar("T")
 log = logging.getLogger("ql3")
-_workers: "weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, ThreadPoolExecutor]" = weakref.WeakKeyDictionary()
+_workers: weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, ThreadPoolExecutor] = weakref.WeakKeyDictionary()
 
 
 def clock() -> float:
@@ -21,7 +20,7 @@ def clock() -> float:
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
 
-def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
+def spawn[T](work: Callable[[], T], or_inline: bool = False) -> Future[T]:
     """Runs `work` in a daemon thread, so that a driver stuck on a dead server cannot block the exit."""
     future: Future[T] = Future()
     future.set_running_or_notify_cancel()
@@ -34,7 +33,7 @@ def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
 
     try:
         threading.Thread(target=run, name="ql3", daemon=True).start()
-    except RuntimeError:  # Python 3.12 starts no thread during interpreter shutdown.
+    except RuntimeError:  # Python starts no thread during interpreter shutdown.
         if not or_inline:
             raise
         run()
@@ -43,14 +42,14 @@ def spawn(work: Callable[[], T], or_inline: bool = False) -> "Future[T]":
 
 def _end_workers_of_closed_loops() -> None:
     """An exception that leaves asyncio.run() keeps its loop in a reference cycle, which may not be collected for a long time."""
-    # A copy, because other threads run loops too. It keeps no weak reference, whose callback would fail on Python 3.9.0.
+    # A copy, because other threads run loops too.
     loops = [reference() for reference in _workers.keyrefs()]
     for loop in loops:
         if loop is not None and loop.is_closed() and (executor := _workers.pop(loop, None)) is not None:
             executor.shutdown(wait=False)
 
 
-async def in_worker(work: Callable[[], T]) -> T:
+async def in_worker[T](work: Callable[[], T]) -> T:
     """asyncio.to_thread() with threads of the client's own, which end after their event loop.
 
     Storing an outcome holds its thread for a whole outage, and the application needs the loop's default threads to resolve

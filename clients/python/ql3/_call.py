@@ -5,8 +5,8 @@ import inspect
 import os
 import time
 import traceback
-from collections.abc import Awaitable
-from typing import Any, Callable, Optional, TypeVar
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from . import _nesting, _steps
 from ._attempt import Attempt, Outcome
@@ -18,13 +18,12 @@ from ._encoding import MAX_RESULT_BYTES, encode_result, omission_reason
 from ._errors import Failed, NotSent
 from ._result import Result, with_omission
 
-T = TypeVar("T")
 Errors = tuple[type[Exception], ...]
 _NO_VALUE: Any = object()
 _MAY_MEAN_DONE = (404, 409, 410)  # already deleted, or already created
 
 
-def _error_status(value: object) -> Optional[int]:
+def _error_status(value: object) -> int | None:
     """The status of an error response, as from requests, httpx, aiohttp or urllib3."""
     with contextlib.suppress(Exception):
         status = getattr(value, "status_code", None) or getattr(value, "status", None)
@@ -33,7 +32,7 @@ def _error_status(value: object) -> Optional[int]:
     return None
 
 
-def _describe_error_response(value: object) -> Optional[str]:
+def _describe_error_response(value: object) -> str | None:
     """None unless the value is an error response that must not be stored as a success."""
     with contextlib.suppress(Exception):
         if isinstance(value, dict) and "data" in value and value["data"] is None and value.get("error"):
@@ -45,14 +44,14 @@ def _describe_error_response(value: object) -> Optional[str]:
 class Call:
     def __init__(self, database: Database, attempt: Attempt, failed_on: Errors):
         self.database, self.attempt, self.failed_on = database, attempt, failed_on
-        self.started_ns: Optional[int] = None
+        self.started_ns: int | None = None
         self.value: Any = _NO_VALUE
-        self.error: Optional[Exception] = None
+        self.error: Exception | None = None
         self.error_response: object = None
-        self.outcome: Optional[Outcome] = None
+        self.outcome: Outcome | None = None
         self.over = False
 
-    def run(self, action: Callable[[], T]) -> Result[T]:
+    def run[T](self, action: Callable[[], T]) -> Result[T]:
         try:
             if result := _steps.run(self.attempt.begin(), self.database.execute):
                 return result
@@ -70,7 +69,7 @@ class Call:
         finally:
             self._stop()
 
-    async def run_async(self, action: Callable[[], Awaitable[T]]) -> Result[T]:
+    async def run_async[T](self, action: Callable[[], Awaitable[T]]) -> Result[T]:
         try:
             if result := await self._drive(self.attempt.begin()):
                 return result
@@ -91,7 +90,7 @@ class Call:
         finally:
             self._stop()
 
-    def _drive(self, steps: _steps.Steps[T]) -> Awaitable[T]:
+    def _drive[T](self, steps: _steps.Steps[T]) -> Awaitable[T]:
         if isinstance(self.database, AsyncPooled):
             return _steps.run_async(steps, self.database.execute_async)
         return in_worker(lambda: _steps.run(steps, self.database.execute, lambda: self.over))
@@ -175,7 +174,7 @@ class Call:
             log.warning("the result of %s exceeds %d bytes of JSON; a repeat will not return it", self.attempt.key, MAX_RESULT_BYTES)
         return with_omission(Result("done", "succeeded", self.value if isinstance(self.value, str) else None, self.value), omitted)
 
-    def _abandon(self, error: BaseException) -> Optional[_steps.Steps[None]]:
+    def _abandon(self, error: BaseException) -> _steps.Steps[None] | None:
         """The steps that store what is known, when an exception ends the call."""
         # A worker thread publishes new ids before it checks `over`. So it either sends no claim, or its ids are seen below.
         self._stop()

@@ -4,7 +4,7 @@ import asyncio
 import atexit
 import concurrent.futures
 import threading
-from typing import Callable
+from collections.abc import Callable
 
 from . import _steps
 from ._background import after_fork, log, spawn
@@ -21,7 +21,7 @@ class Cleanups:
         self._pending: set[concurrent.futures.Future[None]] = set()
         self._slots = threading.Semaphore(16)  # Cancelling a large batch must not exhaust the server's connections.
 
-    def _start(self, steps: _steps.Steps[None], execute: Callable[[Query], Row]) -> "concurrent.futures.Future[None]":
+    def _start(self, steps: _steps.Steps[None], execute: Callable[[Query], Row]) -> concurrent.futures.Future[None]:
         def throttled(query: Query) -> Row:
             with self._slots:
                 return execute(query)

@@ -2,18 +2,12 @@
 
 import functools
 import json
-from collections.abc import Coroutine, Mapping
-from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast, overload
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any, cast, overload
 
 from ._deferred import is_async_action
 from ._result import Result
 from ._signature import signature_of
-
-if TYPE_CHECKING:
-    from typing_extensions import ParamSpec  # Type checkers bundle this module; Python 3.9 has no ParamSpec.
-
-    P = ParamSpec("P")
-T = TypeVar("T")
 
 
 def _without_receiver(given: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -55,17 +49,17 @@ class _Configured:
 
 class Decorator(_Configured):
     @overload
-    def __call__(  # type: ignore[overload-overlap]
-        self, function: "Callable[P, Coroutine[Any, Any, T]]"
-    ) -> "Callable[P, Coroutine[Any, Any, Result[T]]]": ...
+    def __call__[**P, T](  # type: ignore[overload-overlap]
+        self, function: Callable[P, Coroutine[Any, Any, T]]
+    ) -> Callable[P, Coroutine[Any, Any, Result[T]]]: ...
 
     @overload
-    def __call__(self, function: "Callable[P, T]") -> "Callable[P, Result[T]]": ...
+    def __call__[**P, T](self, function: Callable[P, T]) -> Callable[P, Result[T]]: ...
 
     def __call__(self, function: Any) -> Any:
         return self._wrap(function)
 
 
 class RaisingDecorator(_Configured):
-    def __call__(self, function: "Callable[P, T]") -> "Callable[P, T]":
-        return cast("Callable[P, T]", self._wrap(function))
+    def __call__[**P, T](self, function: Callable[P, T]) -> Callable[P, T]:
+        return cast(Callable[P, T], self._wrap(function))

@@ -10,8 +10,8 @@ import subprocess
 import threading
 import types
 from collections import deque
-from collections.abc import AsyncIterator, Iterator
-from typing import Any, Callable, Optional
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
 
 _SCALARS = frozenset((type(None), str, bytes, int, float, bool))
 _CONTAINERS = (list, tuple, set, frozenset, deque)
@@ -74,7 +74,7 @@ def _members(value: Any) -> list[Any]:
     return []
 
 
-def find_unfinished(value: object) -> Optional[str]:
+def find_unfinished(value: object) -> str | None:
     """The type name of the first lazy or deferred object in the value, if there is one."""
     pending, seen = [value], set()
     while pending:

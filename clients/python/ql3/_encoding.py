@@ -11,7 +11,7 @@ import json
 import pathlib
 import uuid
 from collections.abc import Mapping, Set
-from typing import Any, Optional
+from typing import Any
 
 from ._models import field_as_json, is_orm_object, is_pydantic_model, model_as_json
 
@@ -52,7 +52,7 @@ def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
     if isinstance(value, decimal.Decimal):
         return _canonical_decimal(value) if canonical else str(value)
     if canonical and isinstance(value, datetime.datetime) and value.utcoffset() is not None:
-        return value.astimezone(datetime.timezone.utc).isoformat()
+        return value.astimezone(datetime.UTC).isoformat()
     if isinstance(value, (datetime.date, datetime.time)):
         return value.isoformat()
     if isinstance(value, datetime.timedelta):
@@ -97,11 +97,11 @@ def encode_result(value: object, ascii_only: bool = False) -> str:
     return JSON_PREFIX + text if len(text) <= MAX_RESULT_BYTES else OMITTED_PREFIX + "too_large"
 
 
-def omission_reason(detail: str) -> Optional[str]:
+def omission_reason(detail: str) -> str | None:
     return detail.removeprefix(OMITTED_PREFIX) if detail.startswith(OMITTED_PREFIX) else None
 
 
-def decode_result(detail: Optional[str], stored_bytes: int) -> tuple[Any, Optional[str]]:
+def decode_result(detail: str | None, stored_bytes: int) -> tuple[Any, str | None]:
     """The stored value, and the reason why it is missing or incomplete."""
     if detail is None:
         return None, "unavailable"

@@ -4,15 +4,13 @@ Such an exception describes the inner action. The outer action may already have 
 The mark is a time, not a flag, because programs reuse exception objects in unrelated calls.
 """
 
-import builtins
 import time
 
 _MARK = "_ql3_raised_at"
-_GROUP = getattr(builtins, "BaseExceptionGroup", ())  # Python 3.11 and later
 
 
 def _members(error: BaseException) -> tuple[BaseException, ...]:
-    return getattr(error, "exceptions", ()) if isinstance(error, _GROUP) else ()
+    return error.exceptions if isinstance(error, BaseExceptionGroup) else ()
 
 
 def leaves(error: BaseException) -> list[BaseException]:

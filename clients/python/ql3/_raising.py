@@ -1,8 +1,8 @@
 """Turns the end of a call into the action's value or an exception, for once_or_raise()."""
 
 import contextlib
-from collections.abc import Awaitable, Iterator
-from typing import Any, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any
 
 from . import _nesting
 from ._background import log

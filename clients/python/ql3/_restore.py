@@ -12,13 +12,13 @@ import pathlib
 import types
 import typing
 import uuid
-from typing import Any, Callable, Union
+from collections.abc import Callable
+from typing import Any, Union
 
 from ._encoding import as_json
 from ._models import is_pydantic_model
 from ._signature import signature_of
 
-_UNIONS = (Union, getattr(types, "UnionType", Union))  # X | Y requires Python 3.10
 _JSON_SCALARS = (type(None), bool, int, float, str)
 
 
@@ -48,7 +48,7 @@ def restore(stored: Any, hint: Any) -> Any:
         return None
     if kind is typing.Annotated:
         return restore(stored, parameters[0])
-    if kind in _UNIONS:
+    if kind is Union:
         return _restore_union(stored, parameters)
     if hasattr(hint, "__supertype__"):  # NewType
         return restore(stored, hint.__supertype__)
@@ -180,4 +180,4 @@ def _restore_tuple(stored: list[Any], kind: Any, parameters: tuple[Any, ...]) ->
         parameters = (parameters[0] if parameters else Any,) * len(stored)
     if len(parameters) != len(stored):
         raise TypeError(f"expected {len(parameters)} elements, found {len(stored)}")
-    return tuple(map(restore, stored, parameters))
+    return tuple(map(restore, stored, parameters, strict=True))

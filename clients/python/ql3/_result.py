@@ -1,14 +1,13 @@
 """The return value of once()."""
 
 from dataclasses import dataclass
-from typing import Generic, Literal, Optional, TypeVar, cast
+from typing import Literal, cast
 
-T = TypeVar("T")
 Status = Literal["done", "done_before", "busy", "unknown", "halted", "conflict", "not_sent"]
 
 
 @dataclass(frozen=True)
-class Result(Generic[T]):
+class Result[T]:
     """What once() did, and what is known about the item. `status` (also named `word`) is one of:
 
     done         the action ran now and its success is stored; `value` is its return value
@@ -23,12 +22,12 @@ class Result(Generic[T]):
     """
 
     word: str
-    outcome: Optional[str] = None
-    detail: Optional[str] = None
-    value: Optional[T] = None
+    outcome: str | None = None
+    detail: str | None = None
+    value: T | None = None
 
     @property
-    def omitted(self) -> Optional[str]:
+    def omitted(self) -> str | None:
         return vars(self).get("omitted")
 
     @property
@@ -41,7 +40,7 @@ class Result(Generic[T]):
         return self.outcome == "succeeded"
 
 
-def with_omission(result: Result[T], reason: Optional[str]) -> Result[T]:
+def with_omission[T](result: Result[T], reason: str | None) -> Result[T]:
     """`omitted` is not a field, because programs compare and unpack results by the four fields of version 1.0.0."""
     if reason:
         vars(result)["omitted"] = reason

@@ -1,15 +1,11 @@
 """Reads a function's signature, whatever its annotations name."""
 
+import annotationlib
 import inspect
-import sys
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
-if sys.version_info >= (3, 14):
-    import annotationlib
 
-    def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-        """By default, this would evaluate every annotation, and fail for a type that only a type checker imports."""
-        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
-else:
-    def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-        return inspect.signature(function)
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """By default, this would evaluate every annotation, and fail for a type that only a type checker imports."""
+    return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)

@@ -3,18 +3,17 @@
 import asyncio
 import random
 import time
-from collections.abc import Awaitable, Generator
-from typing import Any, Callable, Optional, TypeVar, Union, cast
+from collections.abc import Awaitable, Callable, Generator
+from typing import Any, cast
 
 from ._background import clock, log
 from ._database.query import REPLY_TIMEOUT, Query, Row, has_lost_session, is_database_error, is_transient
 
-T = TypeVar("T")
-Step = Union[Query, float]  # a float is a pause in seconds
-Steps = Generator[Step, Any, T]
+type Step = Query | float  # a float is a pause in seconds
+type Steps[T] = Generator[Step, Any, T]
 
 
-def run(steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[], bool] = lambda: False) -> T:
+def run[T](steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[], bool] = lambda: False) -> T:
     try:
         step = next(steps)
         while not cancelled():
@@ -33,7 +32,7 @@ def run(steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[]
     raise asyncio.CancelledError
 
 
-async def run_async(steps: Steps[T], execute: Callable[[Query], Awaitable[Row]]) -> T:
+async def run_async[T](steps: Steps[T], execute: Callable[[Query], Awaitable[Row]]) -> T:
     try:
         step = next(steps)
         while True:
@@ -62,7 +61,7 @@ def _server_answers(until: float) -> Steps[bool]:
     return True
 
 
-def retry(sql: str, *values: Optional[str], until: float) -> Steps[Row]:
+def retry(sql: str, *values: str | None, until: float) -> Steps[Row]:
     """Repeats an idempotent statement until it is answered. Raises the last error at `until`."""
     backoff, quick_tries, logged = 0.05, 500, ""
     while True:

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import os from "node:os";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { rootCertificates } from "node:tls";
 import pg from "pg";
 import { Busy, Conflict, Failed, NotSent, OutcomeUnknown, Ql3, SourceUnreadable } from "ql3-client";
@@ -15,6 +15,7 @@ const quiet = { warn() {} };
 const ql3 = new Ql3(DATABASE, quiet);
 const admin = new pg.Client(ADMIN);
 await admin.connect();
+after(() => admin.end());
 
 const newKey = () => ({ request: randomUUID(), item: "card", action: "charge" });
 const never = () => assert.fail("the action ran");
@@ -76,12 +77,12 @@ test("without HOME, the account's root certificate is used", async (t) => {
   t.mock.method(os, "userInfo", () => ({ ...account, homedir: home }));
   delete process.env.HOME;
   mkdirSync(`${home}/.postgresql`);
-  const call = async (root) => {
+  const call = async (root, options) => {
     writeFileSync(`${home}/.postgresql/root.crt`, root);
     const client = new Ql3(`postgres://supervisor@127.0.0.1:${TLS_PORT}/postgres?sslmode=require`, quiet);
-    return client.once(newKey(), () => "sent", { deadlineSeconds: 0 }).finally(() => client.close());
+    return client.once(newKey(), () => "sent", options).finally(() => client.close());
   };
-  await assert.rejects(call(rootCertificates[0]), /certificate/);
+  await assert.rejects(call(rootCertificates[0], { deadlineSeconds: 2 }), /certificate/);
   assert.equal(await call(readFileSync(TLS_CERTIFICATE)), "sent");
 });
 
@@ -195,8 +196,7 @@ test("TLS is as strict as the URL asks", async () => {
     assert.rejects(call("127.0.0.1", query, { deadlineSeconds: 1 }), NotSent, query)));
 });
 
-// The tests run in order. Early releases of Node.js 20 call after() only once no connection is left.
-await test("recover requeues only the jobs whose probe says not_running in time", async () => {
+test("recover requeues only the jobs whose probe says not_running in time", async () => {
   const probes = {
     alive: () => "running",
     dead: async () => "not_running",
@@ -216,4 +216,3 @@ await test("recover requeues only the jobs whose probe says not_running in time"
   await assert.rejects(ql3.recover("job", never), SourceUnreadable);
   await admin.query("ALTER VIEW lost_jobs RENAME gone TO lost_at");
 });
-await admin.end();

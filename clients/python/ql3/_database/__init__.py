@@ -1,7 +1,8 @@
 """Turns the first argument of once() into something that executes statements. Imports no optional library itself."""
 
 import inspect
-from typing import Any, Callable, Protocol, Union
+from collections.abc import Callable
+from typing import Any, Protocol
 
 from .async_pools import AsyncPsycopgPool, AsyncSqlAlchemyPool
 from .django_alias import from_alias
@@ -25,8 +26,8 @@ class _DjangoConnection(Protocol):
     alias: str
 
 
-Connect = Union[str, _Pool, _Engine, _DjangoConnection, Callable[[], Any]]
-Database = Union[Unpooled, Pooled, AsyncPooled]
+Connect = str | _Pool | _Engine | _DjangoConnection | Callable[[], Any]
+Database = Unpooled | Pooled | AsyncPooled
 
 
 def _from_engine(engine: Any) -> Database:

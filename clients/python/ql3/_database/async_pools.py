@@ -3,41 +3,40 @@
 import asyncio
 import importlib
 import inspect
-from collections.abc import Awaitable
-from typing import Any, Callable, Optional, Protocol, TypeVar, Union
+from collections.abc import Awaitable, Callable
+from typing import Any, Protocol
 
 from .loan import Loan
 from .pools import SqlAlchemyPool, current
 from .query import Unconfirmed
 
-T = TypeVar("T")
-_tasks: set["asyncio.Future[Any]"] = set()  # The event loop keeps only weak references.
+_tasks: set[asyncio.Future[Any]] = set()  # The event loop keeps only weak references.
 
 
 class AsyncPool(Protocol):
     pool: Any
 
-    async def borrow(self, timeout: float) -> Optional[Loan]: ...
+    async def borrow(self, timeout: float) -> Loan | None: ...
 
     async def open_spare(self) -> Loan: ...
 
 
-def _start_task(work: Awaitable[T]) -> "asyncio.Future[T]":
+def _start_task[T](work: Awaitable[T]) -> asyncio.Future[T]:
     task = asyncio.ensure_future(work)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
     return task
 
 
-async def acquire_within_async(acquire: Callable[[], Awaitable[Loan]], timeout: float) -> Optional[Loan]:
+async def acquire_within_async(acquire: Callable[[], Awaitable[Loan]], timeout: float) -> Loan | None:
     """Never cancels the checkout, which could leak a connection. One that arrives too late is released unused."""
-    async def checkout() -> Union[Loan, Exception]:
+    async def checkout() -> Loan | Exception:
         try:
             return await acquire()
         except Exception as error:  # asyncio would log the exception of an abandoned task
             return error
 
-    def release_late(late: "asyncio.Future[Union[Loan, Exception]]") -> None:
+    def release_late(late: asyncio.Future[Loan | Exception]) -> None:
         if not late.cancelled() and isinstance(unused := late.result(), Loan):
             _start_task(unused.release(False))
 
@@ -62,7 +61,7 @@ class AsyncPsycopgPool:
     def __init__(self, pool: Any):
         self.pool = pool
 
-    async def borrow(self, timeout: float) -> Optional[Loan]:
+    async def borrow(self, timeout: float) -> Loan | None:
         if getattr(self.pool, "_pool", None) and not getattr(self.pool, "_check", None):
             return await self._get(timeout)  # An idle connection is ready.
         return await acquire_within_async(lambda: self._get(timeout), timeout)
@@ -95,12 +94,12 @@ class AsyncSqlAlchemyPool:
     async def _acquire(self, acquire: Callable[[], Loan]) -> Loan:
         try:
             loan = await self._in_greenlet(acquire)
-        except (OSError, asyncio.TimeoutError) as error:  # asyncpg does not wrap network errors
+        except OSError as error:  # asyncpg does not wrap network errors
             raise Unconfirmed(f"could not connect: {error}") from error
         # Cancellation must not interrupt the return to the pool.
         return Loan(loan.connection, lambda discarded: asyncio.shield(_start_task(self._in_greenlet(loan.release, discarded))))
 
-    async def borrow(self, timeout: float) -> Optional[Loan]:
+    async def borrow(self, timeout: float) -> Loan | None:
         if not self._adapter.is_queue():
             return await acquire_within_async(self.open_spare, timeout)
         if self._adapter.is_ready():

@@ -3,7 +3,7 @@
 import asyncio
 import importlib
 import sys
-from typing import Any, Optional, Union
+from typing import Any
 
 from .._background import spawn
 from .loan import Loan
@@ -37,7 +37,7 @@ class _DjangoPool(PsycopgPool):
         super().__init__(connections[alias].pool)
         self._connections, self._alias = connections, alias
 
-    def borrow(self, timeout: float) -> Optional[Loan]:
+    def borrow(self, timeout: float) -> Loan | None:
         _obey_test_guard(self._connections, self._alias)
         if self.pool.closed:  # Django opens its pool at first use.
             self.pool.open()
@@ -48,7 +48,7 @@ class _DjangoPool(PsycopgPool):
         return super().open_spare()
 
 
-def from_alias(alias: str) -> Union[Pooled, Unpooled]:
+def from_alias(alias: str) -> Pooled | Unpooled:
     connections: Any = importlib.import_module("django.db").connections if alias and "django.conf" in sys.modules else ()
     if alias not in connections:  # The text is not shown: it may be a mistyped URL with a password.
         raise ValueError("connect is neither a URL, a keyword=value connection string, nor an alias in Django's DATABASES")

@@ -1,6 +1,5 @@
 """One statement on an asyncpg connection, as SQLAlchemy's async engines provide it."""
 
-import asyncio
 from typing import Any
 
 from .._background import clock
@@ -22,7 +21,7 @@ async def execute_async(connection: Any, query: Query, until: float) -> Row:
     try:
         # Text parameters bypass the application's codecs. fetchrow() would set a row limit, which the permit rejects.
         rows = await connection.fetch(query.sql.replace("::", "::text::"), *query.values, timeout=max(0.001, until - clock()))
-    except (asyncio.TimeoutError, OSError) as error:
+    except OSError as error:
         raise Unconfirmed(str(error) or f"no reply within {query.timeout:g} s") from error
     except Exception as error:
         if getattr(error, "sqlstate", None) in _PREPARED_ELSEWHERE:

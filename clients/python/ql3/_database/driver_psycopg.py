@@ -24,7 +24,7 @@ def _encoding(connection: Any) -> str:
     return str(connection.info.encoding)
 
 
-def _exchange(connection: Any, query: Query, row: Row) -> Generator[bool, None, None]:
+def _exchange(connection: Any, query: Query, row: Row) -> Generator[bool]:
     """Fills `row`. Yields to wait until the socket is readable or, if the yielded value is true, writable."""
     pgconn, encoding = connection.pgconn, _encoding(connection)
     warnings, results = [], []

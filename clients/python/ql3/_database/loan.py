@@ -3,7 +3,8 @@
 import concurrent.futures
 import contextlib
 import inspect
-from typing import Any, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from .._background import spawn
 from . import driver_asyncpg, driver_psycopg, driver_psycopg2
@@ -86,9 +87,9 @@ def from_function(connect: Callable[[], Any]) -> Loan:
     return loan
 
 
-def acquire_within(acquire: Callable[[], Loan], timeout: float) -> Optional[Loan]:
+def acquire_within(acquire: Callable[[], Loan], timeout: float) -> Loan | None:
     """Puts a timeout on a call that has none. A connection that arrives too late is released unused."""
-    def release_late(late: "concurrent.futures.Future[Loan]") -> None:
+    def release_late(late: concurrent.futures.Future[Loan]) -> None:
         with contextlib.suppress(Exception):
             late.result().release(False)
 

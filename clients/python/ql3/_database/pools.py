@@ -2,7 +2,7 @@
 
 import importlib
 import time
-from typing import Any, Optional, Protocol
+from typing import Any, Protocol
 
 from .._background import clock
 from .loan import Loan, acquire_within, from_function, from_sqlalchemy
@@ -11,7 +11,7 @@ from .loan import Loan, acquire_within, from_function, from_sqlalchemy
 class Pool(Protocol):
     pool: Any
 
-    def borrow(self, timeout: float) -> Optional[Loan]: ...
+    def borrow(self, timeout: float) -> Loan | None: ...
 
     def open_spare(self) -> Loan: ...
 
@@ -32,7 +32,7 @@ class PsycopgPool:
     def __init__(self, pool: Any):
         self.pool = pool
 
-    def borrow(self, timeout: float) -> Optional[Loan]:
+    def borrow(self, timeout: float) -> Loan | None:
         def get() -> Loan:
             connection = self.pool.getconn(timeout)
             return Loan(connection, lambda _: self.pool.putconn(connection))
@@ -55,7 +55,7 @@ class Psycopg2Pool:
     def __init__(self, pool: Any):
         self.pool = pool
 
-    def borrow(self, timeout: float) -> Optional[Loan]:
+    def borrow(self, timeout: float) -> Loan | None:
         until = clock() + timeout
         while not self.pool.closed and clock() < until:
             try:
@@ -87,7 +87,7 @@ class SqlAlchemyPool:
     def get(self) -> Loan:
         return from_sqlalchemy(self.pool.connect())
 
-    def borrow(self, timeout: float) -> Optional[Loan]:
+    def borrow(self, timeout: float) -> Loan | None:
         return self.get() if self.is_ready() else acquire_within(self.get, timeout)
 
     def open_spare(self) -> Loan:

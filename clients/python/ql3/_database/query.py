@@ -1,6 +1,6 @@
 """Statements, replies and errors, independent of the driver."""
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 REPLY_TIMEOUT = 10.0
 # Warnings of a commit that the standbys have not confirmed, or of a server that is stopping. A failover may undo the reply.
@@ -8,12 +8,12 @@ UNCONFIRMED_COMMIT = ("01000", "57P01", "57P02")
 _TRANSIENT_CLASSES = ("Unconfirmed", "OperationalError", "InterfaceError", "InternalError")
 _TRANSIENT_TRANSACTION_STATES = ("25006", "25P03", "25P04")  # a standby, and two timeouts that end the session
 
-Row = list[Optional[str]]  # in PostgreSQL's text format; empty if there is no row
+Row = list[str | None]  # in PostgreSQL's text format; empty if there is no row
 
 
 class Query(NamedTuple):
     sql: str  # uses $1, $2, ... in order, each once
-    values: tuple[Optional[str], ...]
+    values: tuple[str | None, ...]
     timeout: float
 
 
@@ -25,7 +25,7 @@ class Disconnected(Unconfirmed):
     """The connection was closed during the statement, and the driver does not say why."""
 
 
-def as_text(value: object) -> Optional[str]:
+def as_text(value: object) -> str | None:
     if isinstance(value, bool):
         return "t" if value else "f"
     return None if value is None else str(value)

@@ -10,7 +10,8 @@ import math
 import threading
 import time
 import weakref
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from .._background import after_fork, clock
 from .async_pools import AsyncPool, acquire_within_async
@@ -26,7 +27,7 @@ def _patience(query: Query) -> float:
     return min(STALL, query.timeout / 3)
 
 
-def _required(loan: Optional[Loan], query: Query) -> Loan:
+def _required(loan: Loan | None, query: Query) -> Loan:
     if loan is None:
         raise Unconfirmed(f"no connection within {query.timeout:g} s")
     return loan
@@ -52,7 +53,7 @@ class _PoolState:
         self.last_checkout = self.last_spare = -math.inf
 
 
-_states: "weakref.WeakKeyDictionary[Any, _PoolState]" = weakref.WeakKeyDictionary()
+_states: weakref.WeakKeyDictionary[Any, _PoolState] = weakref.WeakKeyDictionary()
 after_fork(_states.clear)
 
 
@@ -71,7 +72,7 @@ class _Route:
         """While the spare connection serves others, waiting for it is quicker than waiting for a stalled pool."""
         return self._prefer_spare and clock() - self._state.last_spare < _patience(query)
 
-    def _note_checkout(self, loan: Optional[Loan], query: Query) -> None:
+    def _note_checkout(self, loan: Loan | None, query: Query) -> None:
         if loan:
             self._state.last_checkout = clock()
         self._prefer_spare = clock() - self._state.last_checkout >= _patience(query)
@@ -101,7 +102,7 @@ class Pooled(_Route):
             if on_spare:
                 self._state.spare.release()
 
-    def _borrow(self, query: Query) -> Optional[Loan]:
+    def _borrow(self, query: Query) -> Loan | None:
         loan = None
         try:
             if not self._is_queued_for_spare(query):
@@ -119,7 +120,7 @@ class AsyncPooled(_Route):
     def __init__(self, pool: AsyncPool):
         super().__init__(pool.pool)
         self._pool = pool
-        self._loop: Optional[asyncio.AbstractEventLoop] = None
+        self._loop: asyncio.AbstractEventLoop | None = None
 
     async def execute_async(self, query: Query) -> Row:
         self._loop = asyncio.get_running_loop()
@@ -137,7 +138,7 @@ class AsyncPooled(_Route):
             if on_spare:
                 self._state.spare.release()
 
-    async def _borrow(self, query: Query) -> Optional[Loan]:
+    async def _borrow(self, query: Query) -> Loan | None:
         loan = None
         try:
             if not self._is_queued_for_spare(query):
@@ -175,7 +176,7 @@ class AsyncPooled(_Route):
 class _InlineExecutor(concurrent.futures.ThreadPoolExecutor):
     """Resolves host names during interpreter shutdown, when a real executor rejects work."""
 
-    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[Any]":
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[Any]:
         future: concurrent.futures.Future[Any] = concurrent.futures.Future()
         future.set_result(function(*args, **kwargs))
         return future

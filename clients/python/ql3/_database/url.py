@@ -5,7 +5,8 @@ import importlib
 import os
 import re
 import ssl
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 # These configure the application's pool, driver or session. None selects the server, the role or TLS.
 _IGNORED = frozenset("""
@@ -31,7 +32,7 @@ def _invalid(cause: str) -> ValueError:
     return ValueError(f"the connection string is not valid: {cause}")
 
 
-def _sslmode(settings: list[tuple[str, str]], is_libpq: bool) -> Optional[str]:
+def _sslmode(settings: list[tuple[str, str]], is_libpq: bool) -> str | None:
     """Combines the parameters ssl, sslmode and sslaccept."""
     modes, implied = set(), None
     for name, value in settings:
@@ -99,7 +100,7 @@ def _libpq_version(driver: Any) -> int:
     return int(driver.pq.version() if hasattr(driver, "pq") else driver.extensions.libpq_version())
 
 
-def _without_sslnegotiation(conninfo: str) -> tuple[str, Optional[str]]:
+def _without_sslnegotiation(conninfo: str) -> tuple[str, str | None]:
     """A libpq before 17 does not know this parameter. It asks the server for TLS first, which protects the connection equally."""
     if url := _URL.fullmatch(conninfo):
         pairs = url[3].split("&")
@@ -112,7 +113,7 @@ def _without_sslnegotiation(conninfo: str) -> tuple[str, Optional[str]]:
     return conninfo, None
 
 
-def _older_libpq_settings(given: dict[str, Any], version: int, negotiation: Optional[str]) -> dict[str, str]:
+def _older_libpq_settings(given: dict[str, Any], version: int, negotiation: str | None) -> dict[str, str]:
     """The checks of newer versions of libpq, and the settings that give sslrootcert=system its meaning from version 16."""
     is_system = given.get("sslrootcert", os.environ.get("PGSSLROOTCERT")) == "system"
     mode = given.get("sslmode") or os.environ.get("PGSSLMODE") or ("verify-full" if is_system else "prefer")
