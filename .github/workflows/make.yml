@@ -41,6 +41,18 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+          environment-name: toolchains
+          create-args: python=3.15 nodejs=26 openjdk=25 maven cmake=4.4
+          # Tests run these programs as other users too.
+          micromamba-root-path: /opt/micromamba
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: clients/go/go.mod
+          cache: false
+      # Links, because the environment's other programs, such as its openssl, must not hide Debian's.
+      - name: Put the toolchains in PATH
+        run: ln -s /opt/micromamba/envs/toolchains/bin/{python3,python3.15,node,npm,npx,java,javac,jar,mvn,cmake,ctest} /usr/local/bin
+        shell: bash
       # Before the cache is restored, because its cluster templates belong to the user postgres.
       - run: make deps
       - uses: actions/cache@v4

@@ -11,12 +11,12 @@ from django.core.management import call_command
 
 settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ["PGDATABASE"]}},
-    INSTALLED_APPS=["django_tasks", "django_tasks_db"],
+    INSTALLED_APPS=["django_tasks_db"],
     TASKS={"default": {"BACKEND": "django_tasks_db.DatabaseBackend"}},
 )
 django.setup()
 
-from django_tasks import task  # noqa: E402
+from django.tasks import task  # noqa: E402
 
 
 @task

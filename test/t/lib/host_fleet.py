@@ -40,7 +40,7 @@ class SteppedClock:
         # The server's user must be able to read these files.
         self.place = Path(tempfile.mkdtemp(prefix="ql3.", dir="/tmp"))
         atexit.register(shutil.rmtree, self.place, True)
-        subprocess.run(["g++", "-std=c++20", "-O1", "-shared", "-fPIC", "-o", self.place / "clock.so", f"{HERE}/stepped_clock.cpp"], check=True)
+        subprocess.run(["g++", "-std=c++23", "-O1", "-shared", "-fPIC", "-o", self.place / "clock.so", f"{HERE}/stepped_clock.cpp"], check=True)
         (self.place / "time").write_bytes(bytes(16))
         for path in self.place, *self.place.iterdir():
             path.chmod(0o755)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """A TCP proxy before a server of PostgreSQL's protocol that cuts, delays and replays:
 
     mischief_proxy.py SOCKET SEED      prints the port it listens on at 127.0.0.1

@@ -19,7 +19,6 @@ from sqlalchemy.ext.asyncio import create_async_engine
 stage = Stage(os.path.basename(sys.argv[0]))
 DSN = stage.dsn()
 ASYNC_KINDS = ("pool", "async pool", "psycopg engine", "asyncpg engine")
-HAS_GROUPS = sys.version_info >= (3, 11)  # of exceptions
 warnings = logging.handlers.BufferingHandler(100_000)
 logging.getLogger("ql3").addHandler(warnings)
 logging.getLogger("psycopg.pool").setLevel(logging.ERROR)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """The small program around Python's once() that clients/README.md describes; DRIVER is psycopg or psycopg2."""
 
 import functools
@@ -42,9 +42,7 @@ def main(request, item, *command):
         result = once(connect, request=request, item=item, action="test", run=lambda: act(connect, request, item, command),
                       failed_on=(Declared,), **limits)
     except Declared as error:
-        # Exceptions have notes from Python 3.11 on.
-        is_unknown = hasattr(error, "__notes__") if sys.version_info >= (3, 11) else os.environ.get("NESTED")
-        outcome = "unknown" if is_unknown else "failed"
+        outcome = "unknown" if hasattr(error, "__notes__") else "failed"
         result = Result(outcome, outcome, str(error))
     except NotSent as error:
         result = Result("not_sent", "not_sent", str(error))

@@ -25,5 +25,5 @@ def install(name, *requirements):
 def use_application_libraries():
     """Makes the libraries that the Python client supports importable."""
     sys.path[:0] = [f"{ROOT}/clients/python", OTHER_VERSIONS or install(
-        "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.10", "asyncpg==0.32.0",
-        "django==5.2.20", "starlette==1.11.2", "pydantic==2.14.4")]
+        "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.11", "asyncpg==0.32.0",
+        "django==6.1.4", "starlette==1.11.2", "pydantic==2.14.4")]

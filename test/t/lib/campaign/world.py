@@ -154,7 +154,7 @@ class World:
         atexit.register(shutil.rmtree, place, True)
         os.chmod(place, 0o755)
         library, self.offset_path = f"{place}/stepped_clock.so", f"{place}/offset"
-        subprocess.run(["g++", "-std=c++20", "-O1", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "stepped_clock.cpp")], check=True)
+        subprocess.run(["g++", "-std=c++23", "-O1", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "stepped_clock.cpp")], check=True)
         with open(self.offset_path, "wb") as file:
             file.write(struct.pack("q", 0))
         return {"LD_PRELOAD": library, "QL3_CLOCK": self.offset_path}
