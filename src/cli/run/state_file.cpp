@@ -173,7 +173,7 @@ std::vector<Predecessor> ended_predecessors(const Launch& launch) {
     if (!file.open() && errno == ENOENT) continue;
     struct stat status {};
     // In a directory such as /tmp, another user could forge the exit of a live worker.
-    if (fstat(file.number(), &status) != 0 || !S_ISREG(status.st_mode) ||
+    if (!file.open() || fstat(file.number(), &status) != 0 || !S_ISREG(status.st_mode) ||
         status.st_uid != geteuid() || (status.st_mode & S_IWOTH) != 0) {
       log_unused_file(log::Rank::info, path, "it is not a private file of this user");
       continue;

@@ -47,7 +47,8 @@ Presumptions JobLog::take_presumptions(const PassReport& report) {
 void JobLog::job_ended(const TargetReport& report, Level level) {
   if (delivery_) return;
   const auto entry = jobs_.extract({report.kind, report.id});
-  log_job(report, entry ? std::move(entry.mapped()) : JobFacts(), level);
+  const JobFacts facts = entry ? std::move(entry.mapped()) : JobFacts();
+  log_job(report, facts, level);
 }
 
 JobLog::Completion JobLog::take_completion() {

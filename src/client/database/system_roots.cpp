@@ -33,7 +33,7 @@ std::optional<std::string> system_roots_file(const std::string& dsn) {
   }
 
   // This libpq reads no directory of certificates. If the file is missing, it does not connect.
-  const std::string file = variable_or("SSL_CERT_FILE", X509_get_default_cert_file());
+  std::string file = variable_or("SSL_CERT_FILE", X509_get_default_cert_file());
   if (access(file.c_str(), R_OK) == 0) return file;
   return variable_or("SSL_CERT_DIR", X509_get_default_cert_dir()) + "/ca-certificates.crt";
 }

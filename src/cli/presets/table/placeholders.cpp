@@ -70,6 +70,7 @@ class KeySql {
 
   std::string columns(std::string_view row, std::string_view suffix) const {
     std::vector<std::string> parts;
+    parts.reserve(key_.size());
     for (const TableColumn& column : key_) parts.push_back(column_of(row, column).append(suffix));
     return fmt::format("{}", fmt::join(parts, ", "));
   }
