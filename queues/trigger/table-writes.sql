@@ -129,7 +129,7 @@ BEGIN
       known.written_at[array_position(known.holders, writer)] := statement_timestamp();
     ELSIF (writer = '' AND concat(current_setting('ql3_cache.takes', true)) = ''
            AND NOT starts_with(current_setting('application_name'), 'ql3:')
-           AND columns <@ ql3_home.ignored_columns()
+           AND columns <@ (ql3_home.ignored_columns() || ql3_home.request_columns())
            AND NOT columns && ql3_home.running_columns()) IS NOT TRUE THEN
       -- Dead holders are dropped, so that the list stays short. One that exited normally stays for
       -- as long as it may have been a dispatcher. The edits of the first crashed ones stay, for retaken_jobs.

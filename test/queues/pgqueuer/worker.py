@@ -1,4 +1,4 @@
-"""A pgqueuer application with one entrypoint. test/sources/suite/sources.py describes the commands."""
+"""A pgqueuer application with one entrypoint. test/sources/suite/sources.py describes the commands, except `cancel ID...`."""
 
 import asyncio
 import os
@@ -25,6 +25,9 @@ async def main(command, *jobs):
     queries = QueriesWithSlots(AsyncpgDriver(await asyncpg.connect(os.environ["DATABASE_URL"])))
     if command == "install":
         await queries.install()
+    if command == "cancel":
+        await queries.mark_job_as_cancelled([int(job) for job in jobs])
+        return
     for job in jobs:
         await queries.enqueue("hold", job.encode())
     if command != "work":

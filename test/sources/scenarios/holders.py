@@ -2,7 +2,7 @@
 
 import re
 
-from suite import PROGRAM, only_tables, scenario, until
+from suite import PROGRAM, only, only_tables, scenario, until
 from suite.sessions import WRITES, SessionWorker
 from tap import DEADLINE
 
@@ -107,6 +107,21 @@ def takeover_during_a_page(site):
                     tokens[0], [site.kind] * 20, ids, versions, ["not_running"] * 20)
     site.same({job: site.state(job) for job in jobs}, {job: "running" if job in taken_over else "waiting" for job in jobs},
               "the new workers keep their jobs, and the others are requeued")
+
+
+@scenario(only("pgqueuer", because="no other table preset's library leaves a request in a running row"), no_watcher=True, extended=True)
+def cancellation_is_no_takeover(site):
+    site.supervise()
+    site.hold("survivor", "kept")
+    victim = site.hold("victim", "cancelled", "edited", "other")
+    site.execute(site.source.program, "cancel", site.ids["cancelled"], site.ids["edited"], site.ids["kept"])
+    SessionWorker(site, wrapped=False).edit("edited")
+    victim.kill()
+    for job in ("cancelled", "other"):
+        site.await_state(job, "waiting")
+    site.same(site.sql("SELECT cancel_requested IS NOT NULL FROM pgqueuer WHERE id = %(id)s", id=site.ids["cancelled"]), [(True,)],
+              "a cancelled job is requeued, and stays cancelled")
+    site.same([site.state("edited"), site.state("kept")], ["running"] * 2, "any other write still counts, and a live worker keeps its job")
 
 
 @scenario(only_tables, ci=["delayed_job", "tasks"], no_watcher=True)
