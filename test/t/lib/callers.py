@@ -195,6 +195,8 @@ class Callers(SupervisorCases):
             text = file.read()
         blocks = re.findall(r"^```(\S+).*?\n(.*?)^```$", text, flags=re.M | re.S)
         self.jobs(a=GONE, b=GONE, c=GONE, d=GONE)
+        # A claim continues after the last job that an earlier case has lost, so these must all come later.
+        self.ask("UPDATE jobs SET lease_expires_at = lease_expires_at + interval '30 min'")
         self.ask("ALTER ROLE supervisor RESET ALL")
         if self.pooler is None:
             with socket.create_server(("127.0.0.1", 0)) as free:
