@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <thread>
 
 #include "client/clock.hpp"
@@ -23,8 +24,9 @@ class Heartbeat {
   // No further call is begun.
   void stop() noexcept { thread_.request_stop(); }
 
-  // In a forked child, where the thread does not exist and must not be waited for.
-  void abandon() noexcept { thread_.detach(); }
+  // In a forked child, where the thread does not exist. Its handle is overwritten, because joining
+  // or detaching it is undefined there.
+  void abandon() noexcept { std::construct_at(&thread_); }
 
  private:
   std::jthread thread_;
