@@ -17,7 +17,7 @@ Queue with_installed_objects(Queue queue) {
   constexpr int first_revision_with_copies = 14;
   if (queue.installed_revision < first_revision_with_copies) {
     for (const char* name : {"_system_identifier", "_is_copied", "_doubts_clean_exit", "_has_twin",
-                             "_holds_up_others", "_has_slot", "_seek_slot"})
+                             "_holds_up_others", "_has_slot", "_seek_slot", "_request_columns"})
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
   return queue;
