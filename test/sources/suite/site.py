@@ -112,7 +112,7 @@ class Site(QueueDatabase):
     def sql(self, statement, **values):
         with self.db.connection.cursor() as cursor:
             cursor.execute(statement, values or None)
-            return cursor.fetchall() if cursor.description else []
+            return cursor.fetchall() if cursor.description is not None else []
 
     def own(self, name):
         """The qualified name of one of ql3's objects, such as "source" or "incarnations"."""

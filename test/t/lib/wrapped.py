@@ -133,7 +133,7 @@ class Session:
     def rows(self, statement, *values):
         with self.connection.cursor() as cursor:
             cursor.execute(statement, values or None)
-            return cursor.fetchall() if cursor.description else []
+            return cursor.fetchall() if cursor.description is not None else []
 
     def value(self, statement, *values):
         rows = self.rows(statement, *values)
