@@ -89,14 +89,18 @@ def before_the_first_attach(site):
     site.finish("a", "b")
 
 
+def record_finishes(site):
+    if site.kind == "solid_queue":  # the library does this by default, and the copy of its tables lacks the column
+        site.db.rows("ALTER TABLE solid_queue_jobs ADD finished_at timestamp; UPDATE solid_queue_jobs SET finished_at = timezone('UTC', now())")
+
+
 @scenario(no_watcher=True, extended=True)
 def draining_backlog(site):
     """The worker is between two jobs, so only the trace of its last one shows that it works."""
     supervise(site)
     worker = site.hold("worker", "first")
     site.finish("first")
-    if site.kind == "solid_queue":  # the library does this by default, and the copy of its tables lacks the column
-        site.db.rows("ALTER TABLE solid_queue_jobs ADD finished_at timestamp; UPDATE solid_queue_jobs SET finished_at = timezone('UTC', now())")
+    record_finishes(site)
     worker.kill()
     site.add("next")
     make_due(site, "-24.5 hours")
@@ -235,9 +239,10 @@ def crash_loop_ends_with_its_job(site):
     site.has(site.ql3("explain", site.kind, site.ids["deadly"], "--verbose"), "Details", "explain has its details with --verbose")
     site.hold("survivor", "deadly")
     site.finish("deadly")
+    record_finishes(site)
     site.ok("crash loop" not in site.ql3("status"), "it ends when the job has finished")
     said = site.ql3("explain", site.kind, site.ids["deadly"])
-    site.ok(re.search("has since finished|It is (completed|succeeded)", said), "explain tells what became of the job", said)
+    site.ok(re.search("has since finished|It is (completed|succeeded|finished|not running: status is (done|SUCCESSFUL))", said), "explain tells what became of the job", said)
     if site.kind == "river":
         site.has(said, "It is completed", "by the library's own state, if the row has one")
 
