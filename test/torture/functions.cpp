@@ -88,17 +88,23 @@ Datum absorb_many(FunctionCallInfo fcinfo) {
   return Int64GetDatum(absorbed);
 }
 
-// Deaf to interrupts while first the user cancels, then a time limit runs out.
+// Deaf to interrupts while first the user cancels, then a time limit runs out. The user's error
+// then unwinds so slowly that the limit's own cancel arrives, as it can on a busy machine.
 Datum cancel_then(FunctionCallInfo fcinfo) {
   int const milliseconds = arguments(fcinfo).number32(0, "milliseconds");
-  call([&] {
-    HOLD_INTERRUPTS();
-    kill(MyProcPid, SIGINT);
-    while (!QueryCancelPending) pg_usleep(1000);
-    for (int waited = 0; waited < milliseconds; ++waited) pg_usleep(1000);
-    RESUME_INTERRUPTS();
-    CHECK_FOR_INTERRUPTS();
-  });
+  try {
+    call([&] {
+      HOLD_INTERRUPTS();
+      kill(MyProcPid, SIGINT);
+      while (!QueryCancelPending) pg_usleep(1000);
+      for (int waited = 0; waited < milliseconds; ++waited) pg_usleep(1000);
+      RESUME_INTERRUPTS();
+      CHECK_FOR_INTERRUPTS();
+    });
+  } catch (const pg_error&) {
+    for (int waited = 0; waited < milliseconds && !QueryCancelPending; ++waited) pg_usleep(1000);
+    throw;
+  }
   return BoolGetDatum(true);
 }
 

@@ -19,6 +19,9 @@ constinit time_limit::remainder innermost{};  // outside the signal handler, cha
 
 enum fired_by : int { not_fired, fired_by_time, fired_by_lock_waits };
 volatile std::sig_atomic_t has_fired = not_fired;
+// Whether the server has turned the limit's cancel into an error. A limit that fires while a user's cancel is
+// unwinding has not caused that error, and its own cancel is still pending at the rollback.
+constinit bool was_served = false;
 
 // The server has no hook for lock waits, so they are sampled.
 constexpr std::int64_t lock_sample_period = 10'000;
@@ -58,7 +61,9 @@ void on_timeout() {
 // Who catches the cancel has rolled back a subtransaction for it, and meets the next cancel right behind: otherwise the
 // code could go on for ever.
 void on_savepoint_event(SubXactEvent event, SubTransactionId, SubTransactionId, void*) {
-  if (event == SUBXACT_EVENT_ABORT_SUB && has_fired != not_fired) cancel();
+  if (event != SUBXACT_EVENT_ABORT_SUB || has_fired == not_fired) return;
+  if (!QueryCancelPending) was_served = true;
+  cancel();
 }
 
 void register_once() {
@@ -80,6 +85,7 @@ time_limit::time_limit(int milliseconds, int lock_wait_ms) {
   outer_ = std::exchange(innermost, {end, std::int64_t{1000} * lock_wait_ms, now});
   outer_fired_ = has_fired;
   has_fired = not_fired;
+  was_served = false;
   start_limit_timer();
 }
 
@@ -90,6 +96,8 @@ void time_limit::disarm() noexcept {
   fired_ = has_fired;
   if (fired_ != not_fired) QueryCancelPending = false;
   has_fired = outer_fired_;
+  // No limit begins while an error unwinds, so an outer one that had fired by then came before any user's cancel.
+  was_served = outer_fired_ != not_fired;
   innermost = outer_;
   if (innermost.end != 0) start_limit_timer();
 }
@@ -100,7 +108,7 @@ bool time_limit::ran_out_waiting() const noexcept { return (is_armed_ ? has_fire
 
 bool time_limit::caused(const ErrorData* raised) const noexcept {
   // statement_timeout raises the same SQLSTATE, with another message.
-  return ran_out() && raised->sqlerrcode == ERRCODE_QUERY_CANCELED && raised->message_id != nullptr &&
+  return ran_out() && was_served && raised->sqlerrcode == ERRCODE_QUERY_CANCELED && raised->message_id != nullptr &&
          std::strcmp(raised->message_id, "canceling statement due to user request") == 0;
 }
 

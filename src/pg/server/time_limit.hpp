@@ -32,7 +32,7 @@ class time_limit {
   bool ran_out() const noexcept;
   // Whether it was the limit on lock waits that ran out.
   bool ran_out_waiting() const noexcept;
-  // Is this error the cancel that the limit sent?
+  // Is this error the cancel that the limit sent? REQUIRES: a subtransaction has been rolled back for the error.
   bool caused(const ErrorData* raised) const noexcept;
 
  private:
