@@ -8,6 +8,7 @@
 
 extern "C" {
 #include "storage/proc.h"
+#include "utils/timeout.h"
 }
 
 namespace ql3::pg::torture {
@@ -108,6 +109,21 @@ Datum cancel_then(FunctionCallInfo fcinfo) {
   return BoolGetDatum(true);
 }
 
+// Runs until a time limit cancels it. While that error unwinds, statement_timeout or lock_timeout
+// expires, as it can while postgres_fdw waits for its server.
+Datum timeout_after_limit(FunctionCallInfo fcinfo) {
+  TimeoutId const timeout =
+      arguments(fcinfo).boolean(0, "for_lock") ? LOCK_TIMEOUT : STATEMENT_TIMEOUT;
+  try {
+    spin();
+  } catch (const pg_error&) {
+    call([&] { enable_timeout_after(timeout, 1); });
+    while (!QueryCancelPending) pg_usleep(1000);
+    throw;
+  }
+  return BoolGetDatum(true);
+}
+
 // By how many bytes a call grows that runs a statement and keeps its text, each time in a scratch
 // of its own.
 Datum growth(FunctionCallInfo fcinfo) {
@@ -193,6 +209,7 @@ QL3_FUNCTION(ql3_torture_fail, ql3::pg::torture::fail_inside)
 QL3_FUNCTION(ql3_torture_absorb, ql3::pg::torture::absorb)
 QL3_FUNCTION(ql3_torture_absorb_many, ql3::pg::torture::absorb_many)
 QL3_FUNCTION(ql3_torture_cancel_then, ql3::pg::torture::cancel_then)
+QL3_FUNCTION(ql3_torture_timeout_after_limit, ql3::pg::torture::timeout_after_limit)
 QL3_FUNCTION(ql3_torture_growth, ql3::pg::torture::growth)
 QL3_FUNCTION(ql3_torture_state, ql3::pg::torture::state)
 QL3_FUNCTION(ql3_torture_memory, ql3::pg::torture::memory)

@@ -10,6 +10,8 @@ CREATE FUNCTION torture.absorb_many(way text, times integer) RETURNS bigint
   LANGUAGE c VOLATILE AS 'ql3_torture', 'ql3_torture_absorb_many';
 CREATE FUNCTION torture.cancel_then(milliseconds integer) RETURNS boolean
   LANGUAGE c VOLATILE AS 'ql3_torture', 'ql3_torture_cancel_then';
+CREATE FUNCTION torture.timeout_after_limit(for_lock boolean) RETURNS boolean
+  LANGUAGE c VOLATILE AS 'ql3_torture', 'ql3_torture_timeout_after_limit';
 CREATE FUNCTION torture.growth(times integer) RETURNS bigint
   LANGUAGE c VOLATILE AS 'ql3_torture', 'ql3_torture_growth';
 CREATE FUNCTION torture.state() RETURNS text LANGUAGE c VOLATILE AS 'ql3_torture', 'ql3_torture_state';

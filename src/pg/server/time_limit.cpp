@@ -58,11 +58,18 @@ void on_timeout() {
   SetLatch(MyLatch);
 }
 
+// The server's own timeouts raise the same flag as a cancel. One can expire after the limit's cancel was served,
+// because postgres_fdw's rollback comes first and may wait for seconds.
+bool is_plain_cancel_pending() noexcept {
+  return QueryCancelPending && !get_timeout_indicator(STATEMENT_TIMEOUT, false) &&
+         !get_timeout_indicator(LOCK_TIMEOUT, false);
+}
+
 // Who catches the cancel has rolled back a subtransaction for it, and meets the next cancel right behind: otherwise the
 // code could go on for ever.
 void on_savepoint_event(SubXactEvent event, SubTransactionId, SubTransactionId, void*) {
   if (event != SUBXACT_EVENT_ABORT_SUB || has_fired == not_fired) return;
-  if (!QueryCancelPending) was_served = true;
+  if (!is_plain_cancel_pending()) was_served = true;
   cancel();
 }
 
