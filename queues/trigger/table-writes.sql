@@ -91,7 +91,7 @@ END $$;
 -- A write to a running row by a process that did not take it. A lease takeover can change any
 -- column or none, so the writer becomes a holder. The exception is a process that takes no jobs and
 -- changes only ignored columns, or nothing, as when Chancy enqueues a duplicate. Every process under
--- "ql3 run" takes jobs.
+-- "ql3 run" takes jobs. A library's own request to the job's worker is no takeover, whoever sends it.
 CREATE OR REPLACE FUNCTION ql3_home.note_writer(
   job_id text, job_keys text[], writer text, old_xmin xid, new_xmin xid,
   old_row record, new_row record)
@@ -101,6 +101,7 @@ DECLARE
   kept record;
   columns text[];
   edit jsonb;
+  is_request boolean;
 BEGIN
   INSERT INTO ql3_home.records AS a (id, keys, row_xmin, generation, taken_at, taker, holders, written_at, cause)
   SELECT job_id::ql3_queue.id_type, job_keys, new_xmin, new_xmin, statement_timestamp(), '', '{""}',
@@ -120,14 +121,17 @@ BEGIN
   ELSE
     columns := ql3_home.changed_columns(old_row, new_row);
     edit := jsonb_build_array(coalesce(array_to_string(columns, E'\n'), ''));
-    IF (known.edits -> writer @> edit) IS NOT TRUE THEN
+    is_request := (ql3_home.request_columns() <> '{}' AND columns <@ ql3_home.request_columns()
+                   AND NOT columns && ql3_home.running_columns()) IS TRUE;
+    IF NOT is_request AND (known.edits -> writer @> edit) IS NOT TRUE THEN
       known.edits := coalesce(known.edits, '{}')
                      || jsonb_build_object(writer, coalesce(known.edits -> writer, '[]') || edit);
     END IF;
 
     IF writer = ANY (known.holders) THEN
       known.written_at[array_position(known.holders, writer)] := statement_timestamp();
-    ELSIF (writer = '' AND concat(current_setting('ql3_cache.takes', true)) = ''
+    ELSIF NOT is_request AND
+          (writer = '' AND concat(current_setting('ql3_cache.takes', true)) = ''
            AND NOT starts_with(current_setting('application_name'), 'ql3:')
            AND columns <@ (ql3_home.ignored_columns() || ql3_home.request_columns())
            AND NOT columns && ql3_home.running_columns()) IS NOT TRUE THEN

@@ -101,13 +101,15 @@ TEST(RenewerRound, ASlowReplyExtendsNeitherTheLeaseNorTheInterval) {
 TEST(RenewerRound, ForgetsOnlyAnUncertainStopSignalThatTheWorkerHasSurvived) {
   RenewerRig rig;
   rig.renewer.note_shutdown(false);
-  rig.clock.advance(rig.launch.shutdown_limit() - 1s);
+  rig.clock.advance(rig.launch.shutdown_limit(false) - 1s);
   EXPECT_TRUE(rig.renewer.shutdown_until());
   rig.clock.advance(2s);
   EXPECT_FALSE(rig.renewer.shutdown_until());
   rig.renewer.note_shutdown(true);
   rig.renewer.note_shutdown(false);
-  rig.clock.advance(rig.launch.shutdown_limit() + 1s);
+  rig.clock.advance(24h);
+  EXPECT_GT(rig.renewer.shutdown_until(), rig.launch.now());
+  rig.clock.advance(2h);
   EXPECT_TRUE(rig.renewer.shutdown_until());
 }
 

@@ -215,6 +215,58 @@ def password_rotated(_, cast):
     scene.expect_unharmed(45)
 
 
+def go_on_without_wrapper(world, scene, seconds):
+    """The worker then begins a long job, in which it sends no statement."""
+    scene.victim.refuse("login")
+    scene.victim.lose_sessions(of_worker=False)
+    world.wait(seconds)
+    scene.victim.habit = "sleeps"
+
+
+@row
+def long_job_without_wrapper(world, cast):
+    scene = cast().with_witness()
+    go_on_without_wrapper(world, scene, 12)
+    world.wait(3 * T)
+    assert world.listed()[1]["incarnation_silence"]["reason"] == "worker_connected", "the source says why the job waits"
+    scene.expect_unharmed(1)
+
+
+@row
+def long_job_beside_an_older_session(world, cast):
+    scene = cast(pool=2).with_witness()
+    go_on_without_wrapper(world, scene, 14)
+    scene.victim.pool = 1
+    world.close(scene.victim.worker_sessions[:1])
+    scene.expect_unharmed(3 * T)
+
+
+@row
+def only_the_worker_returns_after_a_restart(world, cast):
+    scene = cast("sleeps").with_witness()
+    scene.victim.refuse("login")
+    world.restart()
+    scene.victim.worker_sessions = [world.connect(scene.victim.tag)]
+    scene.expect_unharmed(3 * T)
+
+
+@row
+def container_killed_while_its_wrapper_is_locked_out(world, cast):
+    scene = cast(route="proxy").with_witness()
+    go_on_without_wrapper(world, scene, 12)
+    world.wait(2 * T)
+    scene.victim.vanish()
+    scene.expect_rerun("silent")
+
+
+@row
+def host_lost_soon_after_its_wrapper(world, cast):
+    scene = cast().with_witness()
+    go_on_without_wrapper(world, scene, 7)
+    scene.victim.pause()
+    scene.expect_rerun("silent")
+
+
 @row
 def wrapper_keeps_its_session(world, cast):
     scene = cast()

@@ -20,6 +20,11 @@ Queue with_installed_objects(Queue queue) {
                              "_holds_up_others", "_has_slot", "_seek_slot", "_request_columns"})
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
+  constexpr int first_revision_with_long_retries = 15;
+  if (queue.installed_revision < first_revision_with_long_retries) {
+    for (const char* name : {"_outlives_wrapper", "_postpones_from", "_has_more_attempts"})
+      std::erase(queue.preset.objects, queue.preset.prefix() + name);
+  }
   return queue;
 }
 

@@ -97,6 +97,12 @@ Milliseconds result_wait_of(const Queue& queue) {
   return queue.settings.result_wait.value_or(std::chrono::seconds(is_own_table ? 60 : 0));
 }
 
+bool has_former_death_limit(const Queue& queue) {
+  constexpr int last_revision = 14;
+  constexpr int former_limit = 5;
+  return queue.installed_revision <= last_revision && queue.settings.max_deaths == former_limit;
+}
+
 std::string installation_comment(const Queue& queue) {
   const Settings& settings = queue.settings;
   nlohmann::json stored = {{"preset", queue.preset.name},

@@ -1,4 +1,4 @@
-"""A pgqueuer application with one entrypoint. test/sources/suite/sources.py describes the commands, except `cancel ID...`."""
+"""A pgqueuer application with one entrypoint. test/sources/suite/sources.py describes the commands, except `cancel ID...` and `raise KEY...`."""
 
 import asyncio
 import os
@@ -27,6 +27,10 @@ async def main(command, *jobs):
         await queries.install()
     if command == "cancel":
         await queries.mark_job_as_cancelled([int(job) for job in jobs])
+        return
+    if command == "raise":
+        for key in jobs:
+            await queries.enqueue("hold", None, priority=5, dedupe_key=key, on_conflict="update_priority")
         return
     for job in jobs:
         await queries.enqueue("hold", job.encode())

@@ -197,7 +197,9 @@ def container_is_killed_after_the_signal(site):
 def crash_after_a_signal(site):
     site.supervise()
     survivor = signalled(site, "survivor", "late")
-    site.db.rows(f"UPDATE {site.own('incarnations')} SET shutdown_until = shutdown_until - interval '125 s'")
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET shutdown_until = shutdown_until - interval '24 h'")
+    site.same(site.listed("late", "incarnation_silence"), ({"shutdown": True},), "a grace period of a day is still a shutdown")
+    site.db.rows(f"UPDATE {site.own('incarnations')} SET shutdown_until = shutdown_until - interval '1 h'")
     until(lambda: site.incarnation(survivor, "renewed_at > shutdown_until"), "a later renewal")
     faulty = signalled(site, "faulty", "fault")
     site.same(site.listed("late", "incarnation_silence"), (None,), "a signal that the worker has survived excuses nothing")

@@ -124,6 +124,27 @@ def cancellation_is_no_takeover(site):
     site.same([site.state("edited"), site.state("kept")], ["running"] * 2, "any other write still counts, and a live worker keeps its job")
 
 
+@scenario(only("pgqueuer", because="no other table preset's library leaves a request in a running row"), no_watcher=True)
+def request_of_any_process_is_no_takeover(site):
+    site.supervise()
+    requested = ("cancelled", "raised", "raised_twice")
+    site.add(*requested, "taken_over")
+    site.sql("UPDATE pgqueuer SET dedupe_key = convert_from(payload, 'UTF8')")
+    victim = site.hold("victim", *requested, "taken_over")
+    web = SessionWorker(site)
+    site.execute(site.source.program, "raise", "raised", "raised_twice")
+    tagged_url = f"{site.environment['DATABASE_URL']}&application_name={web.tag}"
+    site.execute(site.source.program, "raise", "raised_twice", DATABASE_URL=tagged_url)
+    site.execute(site.source.program, "cancel", site.ids["cancelled"], site.ids["taken_over"], DATABASE_URL=tagged_url)
+    web.take_over("taken_over")
+    victim.kill()
+    for job in requested:
+        site.await_state(job, "waiting")
+    site.same(site.sql("SELECT priority, cancel_requested IS NOT NULL FROM pgqueuer WHERE status = 'queued' ORDER BY id"),
+              [(0, True), (5, False), (5, False)], "the jobs are requeued, and keep the requests")
+    site.same(site.state("taken_over"), "running", "a takeover by the same process still counts")
+
+
 @scenario(only_tables, ci=["delayed_job", "tasks"], no_watcher=True)
 def ignored_columns(site):
     _, takeover, edit, _ = WRITES[site.kind]

@@ -286,6 +286,23 @@ def queueing_lock_replaces_only_the_same_work(site):
               "a crashed job yields only to a waiting one with its task and arguments")
 
 
+@scenario(only("procrastinate", because="no other library has queueing locks"), no_watcher=True)
+def next_run_replaces_a_periodic_one(site):
+    changes = {"periodic": '{"timestamp": 2}', "other_arguments": '{"timestamp": 2, "shop": 2}', "not_periodic": '{"timestamp": 2}'}
+    site.supervise()
+    victim = site.hold("victim", "plain", *changes)
+    site.sql("INSERT INTO procrastinate_periodic_defers (task_name, defer_timestamp) VALUES ('periodic', 2), ('other_arguments', 2)")
+    for job, change in changes.items():
+        site.sql("""UPDATE procrastinate_jobs SET queueing_lock = id, task_name = %(job)s, args = args || '{"timestamp": 1}' WHERE id = %(id)s;
+                    INSERT INTO procrastinate_jobs (queue_name, task_name, args, queueing_lock, scheduled_at)
+                    SELECT queue_name, task_name, args || %(change)s::jsonb, queueing_lock, now() + interval '1 day'
+                      FROM procrastinate_jobs WHERE id = %(id)s""", id=site.ids[job], job=job, change=change)
+    victim.kill()
+    until(lambda: "running" not in map(site.state, site.ids), "the recovery")
+    site.same({job: site.state(job) for job in site.ids}, dict.fromkeys(site.ids, "waiting") | {"periodic": "failed"},
+              "only the time of a periodic task is left out of the comparison")
+
+
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
 def slot_covers_the_next_attempt(site):
     site.supervise()

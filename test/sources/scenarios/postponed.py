@@ -6,6 +6,7 @@ import re
 import shlex
 
 import truth
+from release import build_cli
 from suite import PROGRAM, needs_slots, only, scenario, until
 from webhook import Receiver
 
@@ -175,6 +176,47 @@ def postponed_job_fails_no_check(site):
         site.hold("fifth", "job")
         site.ok("crash_loop" not in str(site.json("status")["attention"]), "or its advised retry")
         del site.ids["job"]  # the comparison with the truth would take its retry for a requeue
+
+
+def die_for_the(site, nth, job):
+    """The job has died before. Its count skips the deaths in between."""
+    site.sql(f"UPDATE {site.own('deaths')} SET deaths = %(deaths)s", deaths=nth - 1)
+    site.sql(f"UPDATE {site.source.table} SET {START_COLUMNS[site.kind]} = '2020-01-01' WHERE id = %(id)s", id=site.ids[job])
+    site.hold(f"victim{nth}", job).kill()
+    site.await_state(job, "waiting", "failed")
+    return site.state(job), site.ids[job] in listed(site)
+
+
+@scenario(only("pgqueuer", "delayed_job", because="the other libraries have a limit, or ql3 cannot fail their jobs"), ci=["pgqueuer"], no_watcher=True)
+def crashing_job_is_kept_for_a_day(site):
+    limit, is_always_postponed = (50, True) if site.kind == "pgqueuer" else (35, False)
+    site.supervise()
+    [(delays,)] = site.sql(f"SELECT sum({site.own('crash_delay')}(deaths)) FROM generate_series(1, %(limit)s - 2) AS deaths", limit=limit)
+    postponements = limit - 4 if is_always_postponed else 1
+    site.ok(23 <= (delays + postponements * datetime.timedelta(minutes=30)) / datetime.timedelta(hours=1) <= 26, "the waits add up to a day")
+    spread.control_delays(site, "2 min", "0")
+    site.hold("survivor", "kept")
+    spread.die_once(site, "job")
+    site.same([die_for_the(site, nth, "job") for nth in (3, 5, limit - 1, limit)],
+              [("waiting", False), ("waiting", is_always_postponed), ("waiting", True), ("failed", False)],
+              "the job outlasts five deaths, and fails at the preset's limit")
+    site.same(site.starts("kept"), ["survivor"], "another worker's job is left alone")
+
+
+@scenario(only("pgqueuer", "delayed_job", because="no other default has changed"), upgrade.is_preset_of_wrappers, no_watcher=True, extended=True)
+def setup_raises_only_the_former_default(site):
+    def limit_after_upgrade(*options):
+        site.execute(build_cli("bfd9e052"), "setup", "--yes", *options)
+        site.ql3("setup", "--yes")
+        limit = site.db.value(f"SELECT {site.own('max_deaths')}()")
+        site.ql3("detach", site.kind, "--yes")
+        return limit
+
+    site.same([limit_after_upgrade(), limit_after_upgrade("--max-deaths", "7")], [50 if site.kind == "pgqueuer" else 35, 7],
+              "the default of 1.12.0 is raised, and the user's own limit stays")
+    site.ql3("setup", "--yes", "--max-deaths", "5")
+    site.ql3("setup", "--yes", "--kind", site.kind)
+    site.same(site.db.value(f"SELECT {site.own('max_deaths')}()"), 5, "from now on, five is a limit like any other")
 
 
 @scenario(only("delayed_job", "delayed_job_no_trigger", because="no other library can write local times"), no_watcher=True)

@@ -15,7 +15,7 @@ WRITES = {
     "laravel": ("reserved_at = 1, attempts = attempts + 1", "reserved_at = reserved_at + 90, attempts = attempts + 1",
                 "queue = 'high'", None),
     "pgqueuer": ("status = 'picked', queue_manager_id = gen_random_uuid(), heartbeat = now()",
-                 "queue_manager_id = gen_random_uuid(), heartbeat = now()", "priority = 9", None),
+                 "queue_manager_id = gen_random_uuid(), heartbeat = now()", "created = '2020-01-01'", None),
     "symfony_messenger": ("delivered_at = timezone('UTC', now())", "delivered_at = delivered_at + interval '1 hour'", "queue_name = 'high'", None),
     "tasks": ("status = 'running', attempts = attempts + 1", "attempts = attempts + 1", "priority = 9", "status = 'done'")}
 

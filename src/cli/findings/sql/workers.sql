@@ -17,8 +17,11 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                    AND ((to_jsonb(i) ->> 'renewed_in')::oid = read_from
                         AND (to_jsonb(i) ->> 'renewed_db')::oid
                             = (SELECT oid FROM pg_database WHERE datname = current_database())) IS NOT FALSE AS is_live,
-                 ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz
-                   > greatest(renewed_at + '6 s', now() - interval '1 min') AS is_outlived,
+                 -- In a long job, such a worker sends no statement, and only keeps its session.
+                 ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz > CASE
+                   WHEN left(id, 20) IN (SELECT left(application_name, 20) FROM pg_stat_activity)
+                   THEN greatest(renewed_at + '6 s', least(renewed_at + '10 s', now() - interval '1 min'))
+                   ELSE greatest(renewed_at + '6 s', now() - interval '1 min') END AS is_outlived,
                  -- After a normal stop, a backend needs a moment to exit, and first finishes its statement.
                  ended_at < now() - interval '3 s' AND EXISTS (
                    SELECT FROM pg_stat_activity AS a

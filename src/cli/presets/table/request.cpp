@@ -262,7 +262,8 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   if (description.options.queue.empty() && preset != custom_table_preset && !request.table.queue) {
     description.options.queue = queue.preset.declared.value_or(TableOptions()).queue;
   }
-  if (is_new) queue.settings.max_deaths = queue.preset.default_max_deaths;
+  if (is_new || has_former_death_limit(queue))
+    queue.settings.max_deaths = queue.preset.default_max_deaths;
   queue.schema = table.schema;
   queue.owner = table.owner;
   queue.table_oid = table.oid;

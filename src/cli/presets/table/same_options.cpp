@@ -59,7 +59,8 @@ void add_setting_words(const Queue& queue, std::vector<std::string>& words) {
   const auto time = [](Milliseconds length) {
     return length.count() == 0 ? "off" : to_text(length);
   };
-  add(settings.max_deaths && settings.max_deaths != queue.preset.default_max_deaths,
+  add(settings.max_deaths && settings.max_deaths != queue.preset.default_max_deaths &&
+          !has_former_death_limit(queue),
       fmt::format("--max-deaths {}", settings.max_deaths.value_or(0)));
   add(settings.fail_on_death, "--on-death fail");
   add(settings.max_runtime.count() != 0, "--max-runtime " + time(settings.max_runtime));
