@@ -63,7 +63,7 @@ class WorkerExamination {
         if (is_new) all_wrappers_.push_back(&each);
       }
       for (const oncall::JobGroup& jobs : queue.running) {
-        if (auto finding = ended_process_of(jobs.worker.facts)) {
+        if (auto finding = ended_process_of(jobs.worker.facts, queue.fleet)) {
           ended_processes_.try_emplace(tag_in(jobs.worker.facts.incarnation), std::move(*finding));
         }
       }

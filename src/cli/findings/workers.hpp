@@ -46,6 +46,6 @@ std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,
                                      bool has_unread_queue = false);
 
 // A warning if the process of a job of this worker may have ended under a live wrapper.
-std::optional<Finding> ended_process_of(const Worker& worker);
+std::optional<Finding> ended_process_of(const Worker& worker, const Fleet& fleet);
 
 }  // namespace ql3::cli::findings

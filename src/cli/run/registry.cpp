@@ -137,6 +137,7 @@ std::vector<IncarnationTable> Registry::tables() {
                      .has_quiet_renewal = flag("has_quiet_renewal"),
                      .reports_obstacles = flag("reports_obstacles"),
                      .notes_takers = flag("notes_takers"),
+                     .notes_leftovers = flag("notes_leftovers"),
                      .queue_schema = text("queue_schema")});
     seen_catalog_ = listed_catalog_ = text("catalog_mark");
   }
@@ -335,6 +336,12 @@ bool Registry::report_children(TableGroup tables, const ChildReport& report) {
     if (result.text(row, 1) == "true") return true;
   }
   return false;
+}
+
+void Registry::report_leftovers(const IncarnationTable& table, int wait_status, bool stays) {
+  if (!table.notes_leftovers) return;
+  call(table.name, "leftovers($1::text, $2::integer, $3::boolean)",
+       {launch_.self.tag, std::to_string(wait_status), fmt::to_string(stays)});
 }
 
 void Registry::record_exit(const std::string& table, const Incarnation& incarnation,

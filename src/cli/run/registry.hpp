@@ -31,6 +31,7 @@ struct IncarnationTable {
   bool has_quiet_renewal = false;
   bool reports_obstacles = false;  // it reports whether anything recovers its jobs
   bool notes_takers = false;       // it tells cheaply whether a worker has taken a job
+  bool notes_leftovers = false;
   std::string queue_schema = {};
 };
 
@@ -160,6 +161,8 @@ class Registry {
   void report_shutdown(TableGroup tables, Clock::Time until);
   // Returns whether one of the sources can use the ends of sessions.
   bool report_children(TableGroup tables, const ChildReport& report);
+  // The command has exited and left processes behind. `stays`: the wrapper keeps watching them.
+  void report_leftovers(const IncarnationTable& table, int wait_status, bool stays);
   std::vector<OwnSession> own_sessions();
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Whether the table has the incarnation, or a job names it. Records its exit in the first case.

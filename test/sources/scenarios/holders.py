@@ -133,7 +133,7 @@ def request_of_any_process_is_no_takeover(site):
     victim = site.hold("victim", *requested, "taken_over")
     web = SessionWorker(site)
     site.execute(site.source.program, "raise", "raised", "raised_twice")
-    tagged_url = f"{site.environment['DATABASE_URL']}&application_name={web.tag}"
+    tagged_url = f"{site.environment['DATABASE_URL']}?application_name={web.tag}"
     site.execute(site.source.program, "raise", "raised_twice", DATABASE_URL=tagged_url)
     site.execute(site.source.program, "cancel", site.ids["cancelled"], site.ids["taken_over"], DATABASE_URL=tagged_url)
     web.take_over("taken_over")
@@ -143,6 +143,8 @@ def request_of_any_process_is_no_takeover(site):
     site.same(site.sql("SELECT priority, cancel_requested IS NOT NULL FROM pgqueuer WHERE status = 'queued' ORDER BY id"),
               [(0, True), (5, False), (5, False)], "the jobs are requeued, and keep the requests")
     site.same(site.state("taken_over"), "running", "a takeover by the same process still counts")
+    web.die()
+    site.await_state("taken_over", "waiting")
 
 
 @scenario(only_tables, ci=["delayed_job", "tasks"], no_watcher=True)

@@ -187,7 +187,7 @@ def die_for_the(site, nth, job):
     return site.state(job), site.ids[job] in listed(site)
 
 
-@scenario(only("pgqueuer", "delayed_job", because="the other libraries have a limit, or ql3 cannot fail their jobs"), ci=["pgqueuer"], no_watcher=True)
+@scenario(only("pgqueuer", "delayed_job", because="the other libraries have a limit, or ql3 cannot fail their jobs"), no_watcher=True, extended=True)
 def crashing_job_is_kept_for_a_day(site):
     limit, is_always_postponed = (50, True) if site.kind == "pgqueuer" else (35, False)
     site.supervise()
