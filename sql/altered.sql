@@ -5,7 +5,8 @@
 CREATE DATABASE t_altered;
 \c t_altered
 SET client_min_messages = warning;
-CREATE EXTENSION ql3;
+\set catalog `echo "$QL3_CATALOG"`
+CREATE EXTENSION ql3 :catalog;
 CREATE EXTENSION amcheck;
 CREATE FUNCTION tok(n int) RETURNS uuid LANGUAGE sql IMMUTABLE
 AS $$ SELECT ('a17e0000-0000-4000-8000-' || lpad(n::text, 12, '0'))::uuid $$;

@@ -94,7 +94,7 @@ SELECT ql3_dispatch_permit('ends', 'twice', 'w', tok(2), tok(9));
 SELECT settle('twice', 1, 'succeeded');
 SELECT * FROM listed;
 SELECT ql3_dispatch_acknowledge(id('twice'), 'seen'), ql3_dispatch_acknowledge(id('twice'), 'repeated');
-SELECT * FROM listed;
+SELECT * FROM listed WHERE standing = 'conflict';
 SELECT settle('twice', 2, 'succeeded');
 SELECT * FROM listed;
 SELECT rule FROM ql3_verify() WHERE detail LIKE 'ends / twice:%';

@@ -123,4 +123,5 @@ SELECT FROM ql3_detach_source('install');
 DROP EXTENSION ql3;
 SELECT count(*) FROM pg_namespace WHERE nspname = 'ql3';
 SELECT count(*) FROM t_install.jobs;
-CREATE EXTENSION ql3;
+\set catalog `echo "$QL3_CATALOG"`
+CREATE EXTENSION ql3 :catalog;

@@ -172,3 +172,18 @@ SELECT code(q), q FROM (VALUES
 ) AS v (q);
 DELETE FROM ql3.dispatches WHERE request_uid LIKE 'prune%';
 DELETE FROM ql3.dispatch_tombstones;
+
+-- Tries whose caller sent nothing leave no tombstone, except the item's latest. One that another party released stays.
+SELECT count(*) FROM (SELECT dc('refused', n), st('refused', n, 'not_sent') FROM generate_series(400, 419) AS n OFFSET 0) AS tries;
+SELECT dc('refused', 420), st('refused', 420, 'failed');
+SELECT ql3_dispatch_release(attempt, 'checked') FROM ql3_dispatch_observe('prune', 'refused');
+SELECT dc('refused', 421);
+UPDATE ql3.dispatches SET observe_at = '2020-01-01' WHERE item = 'refused' AND state = 'claimed';
+SELECT count(*) FROM (SELECT dc('refused', n), st('refused', n, 'not_sent') FROM generate_series(422, 424) AS n OFFSET 0) AS tries;
+SELECT FROM prune_all('1 us', 7);
+SELECT attempt_no, writer_outcome, judged_outcome FROM ql3.dispatch_tombstones ORDER BY 1;
+SELECT dc('refused', 425, '{"other": 1}'), dc('refused', 425), st('refused', 425, 'succeeded');
+SELECT FROM prune_all('1 us');
+SELECT attempt_no, state FROM ql3.dispatch_tombstones ORDER BY 1;
+SELECT dc('refused', 400), dc('refused', 426), st('refused', 421, 'succeeded');
+DELETE FROM ql3.dispatch_tombstones;

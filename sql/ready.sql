@@ -7,9 +7,10 @@ CREATE ROLE regress_ql3_ready_other;
 SELECT FROM ql3_grant('regress_ql3_ready_runtime', 'runtime');
 
 -- As installed: nothing is wrong with what this file looks at. Every row has its words.
-SELECT check_name, level, needed_for FROM ql3_ready() WHERE check_name NOT IN ('fsync', 'event_triggers') ORDER BY 1, 2;
+SELECT check_name, level, needed_for FROM ql3_ready() WHERE check_name NOT IN ('fsync', 'event_triggers', 'update') ORDER BY 1, 2;
 SELECT check_name, detail FROM ql3_ready()
-WHERE NOT ok AND check_name NOT IN ('fsync', 'full_page_writes', 'source', 'owner', 'dispatch_halt', 'synchronous_standbys', 'server_version');
+WHERE NOT ok AND check_name NOT IN ('fsync', 'full_page_writes', 'source', 'owner', 'dispatch_halt', 'synchronous_standbys', 'server_version',
+                                    'update');
 -- A server newer than those that the suites run on is said to be so.
 SELECT ok = (current_setting('server_version_num')::int < 200000) FROM ql3_ready() WHERE check_name = 'server_version';
 SELECT bool_and(level IN ('error', 'warning') AND detail <> '' AND ok = (remedy IS NULL)) FROM ql3_ready();

@@ -1,7 +1,9 @@
 -- What the topics share; it has to run before any of them.
 \set ECHO none
 SET client_min_messages = warning;
-CREATE EXTENSION IF NOT EXISTS ql3;
+-- test/run can ask for an earlier version.
+\set catalog `echo "$QL3_CATALOG"`
+CREATE EXTENSION IF NOT EXISTS ql3 :catalog;
 
 -- Begins a topic: the sources and schemas of those before it go, and it gets a schema, t_NAME, in front of its search path.
 -- Its tokens begin with `tokens`, so that a topic can look for them in the tables, where only digests may be.

@@ -5,7 +5,8 @@
 \set regression :DBNAME
 CREATE DATABASE ql3_verify;
 \c ql3_verify
-CREATE EXTENSION ql3;
+\set catalog `echo "$QL3_CATALOG"`
+CREATE EXTENSION ql3 :catalog;
 CREATE SCHEMA t_verify;
 SET search_path = t_verify, ql3, public;
 SET timezone = 'UTC';

@@ -67,6 +67,20 @@ def keeps_extension_of(tree):
     return extension_version(tree) == extension_version(ROOT)
 
 
+def served_versions():
+    """The earlier versions of the extension that the current library serves."""
+    return re.findall(r"^ql3 (\S+)\textension ", Path(ROOT, "src/pg/earlier.contract").read_text(), re.M)
+
+
+def serves_catalog_of(tree):
+    return keeps_extension_of(tree) or extension_version(tree) in served_versions()
+
+
+def serves_later_catalogs(tree):
+    """Whether that release's library outlives an update."""
+    return Path(tree, "src/pg/earlier.contract").exists()
+
+
 def is_of_this_minor_release(tree):
     ours, theirs = (json.loads(Path(each, "META.json").read_text())["version"].rpartition(".")[0] for each in (ROOT, tree))
     return ours == theirs
@@ -152,15 +166,23 @@ class Server(Throwaway):
     def install_current(self):
         self.install(PGROOT / self.library, PGROOT / self.scripts)
 
-    def install_next(self):
-        """The current code as a later release that changes the catalog, which is that of test/t/data/upgrade."""
+    def install_later(self, library, update):
         scripts = self.files / "next"
         shutil.copytree(PGROOT / self.scripts, scripts, ignore=lambda _, names: [each for each in names if not each.startswith("ql3")],
                         dirs_exist_ok=True)
         current = extension_version(scripts)
-        shutil.copy(f"{ROOT}/test/t/data/upgrade/next.sql", scripts / f"ql3--{current}--{NEXT}.sql")
+        (scripts / f"ql3--{current}--{NEXT}.sql").write_text("".join(Path(ROOT, part).read_text() for part in update))
         (scripts / "ql3.control").write_text((scripts / "ql3.control").read_text().replace(current, NEXT))
-        self.install(Path(ROOT, "build/upgrade/ql3.so"), scripts)
+        self.install(library, scripts)
+
+    def install_next(self):
+        """The current code as a release of the next generation, whose catalog is that of test/t/data/upgrade."""
+        self.install_later(Path(ROOT, "build/upgrade/ql3.so"), ["test/t/data/upgrade/next.sql"])
+
+    def install_additive(self):
+        """A later update that obeys the rules, with a new copy of the current library."""
+        self.install_later(PGROOT / self.library, [f"src/sql/updates/ql3/{extension_version(ROOT)}/00-begin.sql", "src/sql/updates/common/update-tools.sql",
+                                                   "src/sql/updates/common/replace-views.sql", "test/t/data/upgrade/additive.sql"])
 
     def dead_probe(self):
         """A value for --probe that finds every worker dead."""

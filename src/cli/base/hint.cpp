@@ -70,7 +70,7 @@ std::string hint_for_missing_extension() {
       "a new extension has no record of earlier dispatches, so they could run again.";
   const std::string creation =
       "As a superuser, run: CREATE EXTENSION ql3; If the database has a publication FOR ALL "
-      "TABLES, run that on each subscriber first, or its replication stops.";
+      "TABLES, run that on each subscriber first.";
   if (invoked.is_dispatch) {
     return "Dispatch needs the extension, here or in another database that --dsn names. " +
            creation + restore_warning;

@@ -16,7 +16,8 @@ std::vector<Halt> read_halts(Connection& connection) {
                      .reason = row.text("reason"),
                      .author = row.text("actor"),
                      .since = row.text("began"),
-                     .age = row.age("age")});
+                     .age = row.age("age"),
+                     .stops_new_requests = row.flag("stops_all")});
   }
   return halts;
 }

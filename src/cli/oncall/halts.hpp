@@ -10,8 +10,10 @@ struct Halt {
   std::string cause;
   std::string reason;
   std::string author;
-  std::string since;  // in UTC
+  std::string
+      since;  // in UTC; after a promotion or a restore, the time since which records can be missing
   Seconds age;
+  bool stops_new_requests = true;  // those of ql3_new_request
 
   bool is_manual() const { return !uuid.empty(); }
   // "by alice at 2027-01-01 10:00:00 UTC", or the cause of one that is not manual.
@@ -22,8 +24,10 @@ struct Halt {
 inline constexpr const char* halts_query =
     "SELECT halt, cause, reason, actor,"
     " pg_catalog.to_char(since AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') AS began,"
-    " EXTRACT(epoch FROM pg_catalog.statement_timestamp() - since)::bigint AS age"
-    " FROM ql3.dispatch_halted ORDER BY halt IS NULL, since DESC, halt";
+    " EXTRACT(epoch FROM pg_catalog.statement_timestamp() - since)::bigint AS age,"
+    // The view has this column once the extension is updated.
+    " coalesce(pg_catalog.to_jsonb(h) ->> 'stops_new_requests', 'true')::boolean AS stops_all"
+    " FROM ql3.dispatch_halted AS h ORDER BY halt IS NULL, since DESC, halt";
 
 // Every halt in force. Throws StoreError.
 std::vector<Halt> read_halts(Connection& connection);

@@ -1,4 +1,4 @@
-// Support for the update scripts (src/sql/common/update-tools.sql). The SQL function exists only while one runs.
+// Support for the update scripts (src/sql/updates/common). The SQL function exists only while one runs.
 #include "pg/server/arguments.hpp"
 #include "pg/session/session.hpp"
 

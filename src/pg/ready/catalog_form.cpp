@@ -13,7 +13,8 @@ namespace {
 // between majors. A row of NOT NULL in pg_constraint (18) is part of its column; a view of one relation is printed with
 // its alias before every column up to 15 and without later, so the alias goes; AT TIME ZONE is a call in 13; which
 // views and row types a view depends on differs. Left out on purpose: storage
-// parameters, tablespaces, statistics targets, comments, and rights (they have a check of their own).
+// parameters, tablespaces, statistics targets, comments, and rights (they have a check of their own). So are the
+// invalid indexes of a running or interrupted REINDEX CONCURRENTLY, which no query uses.
 // With a scope ($2), the planner drops what only views and other objects need. Planning is most of the cost.
 constinit statement catalog_form{R"sql(
 WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
@@ -32,7 +33,9 @@ WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
                    ELSE c.oid = ANY (ARRAY(
                           SELECT unnest(t.oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = t.oid))
                             FROM pg_class AS t
-                           WHERE t.relnamespace = (SELECT oid FROM ns) AND t.relname = ANY ($2::name[]))) END),
+                           WHERE t.relnamespace = (SELECT oid FROM ns) AND t.relname = ANY ($2::name[]))) END
+          AND NOT (c.relkind = 'i' AND c.relname ~ '_cc(new|old)[0-9]*$'
+                   AND NOT (SELECT indisvalid FROM pg_index WHERE indexrelid = c.oid))),
      proc AS (
        SELECT p.* FROM pg_proc AS p
         WHERE CASE WHEN $2 IS NULL

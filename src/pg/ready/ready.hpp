@@ -60,6 +60,9 @@ void check_installation(readiness& to, object_scope scope);
 void check_rights(readiness& to, object_scope scope);
 void check_owners(readiness& to);
 void check_ledger(readiness& to);
+// What administration has changed.
+void check_leftover_indexes(readiness& to);
+void check_replica_identities(readiness& to);
 // Settings of the server that a promise relies on.
 void check_settings(readiness& to, bool is_whole);
 // The present state: primary or standby, standbys, halts, sources, what others put in our way.

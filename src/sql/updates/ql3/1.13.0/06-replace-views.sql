@@ -1,0 +1,1 @@
+../../common/replace-views.sql
