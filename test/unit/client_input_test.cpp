@@ -1,11 +1,15 @@
+#include <filesystem>
+#include <fstream>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 
 #include "client/input/connection_string.hpp"
+#include "client/input/libpq_settings.hpp"
 #include "client/input/names.hpp"
 #include "client/input/secrets.hpp"
 #include "client/input/typed_text.hpp"
@@ -40,6 +44,23 @@ TEST(InputConnectionString, TranslatesWithoutWeakeningTls) {
       {"postgres://db/app?schema=x&channelBinding=require", "channel_binding=require"}};
   for (const auto& [typed, query] : cases) {
     EXPECT_EQ(to_libpq_dsn(typed), "postgresql://db/app?" + query) << typed;
+  }
+}
+
+// The three clients are tested against the same cases. Only their messages differ.
+TEST(InputConnectionString, ReadsUrlsAsTheClientsDo) {
+  const auto root = std::filesystem::path(__FILE__).parent_path() / "../..";
+  std::ifstream file(root / "clients/go/testdata/urls.json");
+  for (const auto& each : nlohmann::json::parse(file)) {
+    const std::string url = each["url"];
+    if (each.contains("error")) {
+      EXPECT_THROW(to_libpq_dsn(url), StoreError) << url;
+      continue;
+    }
+    const auto settings = parse_with_libpq(to_libpq_dsn(url));
+    if (!each.contains("query")) continue;
+    const std::string query = each["query"];
+    EXPECT_EQ(settings, parse_with_libpq("postgresql://app:secret@127.0.0.1/app" + query)) << url;
   }
 }
 

@@ -1,4 +1,5 @@
 // Reads libpq's connection strings and the URLs of application frameworks. No error contains a password.
+import { IGNORED, LIBPQ, SERVER_TYPES } from "./url-table";
 
 /** The supported keywords of libpq, with their environment variables. */
 const VARIABLES = {
@@ -30,23 +31,13 @@ const KEYWORDS = Object.keys(VARIABLES) as Keyword[];
 const TLS_MODES = ["require", "verify-ca", "verify-full"];
 const SSL_MODES = ["disable", "allow", "prefer", ...TLS_MODES];
 
-// These configure the application's pool, driver or session. None selects the server, the role or TLS.
-const IGNORED = new Set(`
-  schema pgbouncer connection_limit pool_timeout socket_timeout statement_cache_size max_connection_lifetime
-  max_idle_connection_lifetime pool encoding timeout checkout_timeout idle_timeout reaping_frequency prepared_statements
-  advisory_locks statement_limit schema_search_path min_messages reconnect max_connections min_connections pool_size
-  pool_count queue_target queue_interval idle_interval prepare prepared_statement_cache_size prepare_threshold
-  async_fallback command_timeout max_overflow pool_recycle pool_pre_ping conn_max_age conn_health_checks pool_max_conns
-  pool_min_conns pool_min_idle_conns pool_max_conn_lifetime pool_max_conn_lifetime_jitter pool_max_conn_idle_time
-  pool_health_check_period statement_cache_capacity description_cache_capacity default_query_exec_mode query_timeout
-  uselibpqcompat connection_timeout_millis idle_timeout_millis current_schema login_timeout tcp_keep_alive
-  rewrite_batched_inserts stringtype default_row_fetch_size prefer_query_mode server_version charset search_path timezone
-  statement_timeout lock_timeout idle_in_transaction_session_timeout
-  keepalives keepalives_idle keepalives_interval keepalives_count tcp_user_timeout client_encoding fallback_application_name
-`.trim().split(/\s+/).map(normalize));
-
 function normalize(name: string): string {
-  return name.toLowerCase().replaceAll("_", "");
+  return name.toLowerCase().replace(/[-_.]/g, "");
+}
+
+/** Whether this is a keyword of libpq whose value demands nothing. */
+function mayDrop(key: string, value: string): boolean {
+  return [...LIBPQ].some(([keyword, values]) => normalize(keyword) === key && (values === "*" || values.split(" ").filter(Boolean).includes(value)));
 }
 
 export function invalid(cause: string): TypeError {
@@ -140,7 +131,10 @@ export function parseSettings(given: string | undefined, environment: NodeJS.Pro
       tls.push([key, value.toLowerCase()]);
     } else if (keyword) {
       settings[keyword] = value;
-    } else if (!IGNORED.has(key)) {
+    } else if (key === "targetservertype") {
+      settings.target_session_attrs = SERVER_TYPES.get(normalize(value));
+      if (!settings.target_session_attrs) throw invalid("targetServerType must be primary, preferPrimary, secondary, preferSecondary or any");
+    } else if (!IGNORED.has(key) && !mayDrop(key, value)) {
       const mayBeSecret = /password/i.test(text.slice(0, text.lastIndexOf(name))) || /\W/.test(name);
       throw invalid(mayBeSecret ? "check the parameter names, and escape special characters" : `unsupported parameter ${name}`);
     }

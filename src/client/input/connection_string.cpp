@@ -73,18 +73,26 @@ void check_url_address(LibpqSettings settings) {
   if (!is_socket && host.find('@') != host.npos && !settings.contains("hostaddr")) {
     reject_connection_string(fmt::format("it has more than one @; {}", percent_encoding_advice));
   }
+  const std::string& database = settings["dbname"];
+  if (database.find('/', database.find('@')) != database.npos) {
+    reject_connection_string(fmt::format("its path has an @; {}", percent_encoding_advice));
+  }
   if (settings["port"].find_first_not_of("0123456789,+ ") != std::string::npos) {
     reject_connection_string(fmt::format("the port is not a number; {}", percent_encoding_advice));
   }
 }
 
 // In libpq the last setting wins, so "sslmode=verify-full&ssl=true" would verify nothing.
-bool loses_verification(std::string_view url, const std::string& effective_mode) {
+bool loses_protection(std::string_view url, const std::string& effective_mode) {
   const auto asks_for = [url](std::string_view mode) {
     return url.find(fmt::format("?sslmode={}", mode)) != url.npos ||
            url.find(fmt::format("&sslmode={}", mode)) != url.npos;
   };
   if (effective_mode == "verify-full") return false;
+  const bool is_optional = effective_mode != "require" && effective_mode != "verify-ca";
+  if (is_optional &&
+      (asks_for("require") || url.contains("?ssl=true") || url.contains("&ssl=true")))
+    return true;
   return asks_for("verify-full") || (asks_for("verify-ca") && effective_mode != "verify-ca");
 }
 
@@ -95,7 +103,7 @@ std::string translate_database_url(std::string_view url, const std::string& sche
     check_url_address(*settings);
     const auto mode = settings->find("sslmode");
     if (mode == settings->end() ||
-        (is_libpq_sslmode(mode->second) && !loses_verification(url, mode->second))) {
+        (is_libpq_sslmode(mode->second) && !loses_protection(url, mode->second))) {
       return std::string(url);
     }
   }
