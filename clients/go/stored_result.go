@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -30,14 +31,14 @@ func encodeText(text string) string {
 }
 
 // encodeJSON produces ASCII, which every database encoding can store.
-func encodeJSON(value any) string {
-	var text, ascii strings.Builder
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if encoder.Encode(value) != nil {
+func encodeJSON(value any) string { return encodeMarshalled(marshalResult(value)) }
+
+func encodeMarshalled(text []byte, err error) string {
+	if err != nil {
 		return omittedPrefix + "not_json"
 	}
-	for _, r := range strings.TrimSuffix(text.String(), "\n") {
+	var ascii strings.Builder
+	for _, r := range string(text) {
 		if r < utf8.RuneSelf {
 			ascii.WriteRune(r)
 		} else {
@@ -81,6 +82,9 @@ func decodeJSON(stored string, into any) error {
 	}
 	if hasRounded(document, encodeAgain(into)) {
 		return errors.New("a number would be rounded")
+	}
+	if response, ok := into.(**http.Response); ok && *response != nil {
+		(*response).Body = unstoredBody{}
 	}
 	return nil
 }

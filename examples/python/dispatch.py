@@ -49,7 +49,7 @@ def post(dsn, request, item, url):
             raise
 
     return once(lambda: psycopg.connect(dsn), request=request, item=item, action="restart", arguments={"url": url},
-                run=send, failed_on=(Refused,))
+                run=send, failed_on=(Refused,), raises=False)
 
 
 def main(dsn, request, item, url):

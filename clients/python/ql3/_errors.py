@@ -1,4 +1,4 @@
-"""The exceptions of once_or_raise(). An action raises NotSent or Failed to declare its outcome.
+"""The exceptions of once() and once_or_raise(). An action raises NotSent or Failed to declare its outcome.
 
 Each takes only a message, because task queues rebuild an exception from its `args`.
 """

@@ -17,6 +17,7 @@ from typing import Any, Union
 
 from ._encoding import as_json
 from ._models import is_pydantic_model
+from ._returned import is_stored_response
 from ._signature import signature_of
 
 _JSON_SCALARS = (type(None), bool, int, float, str)
@@ -71,6 +72,8 @@ def restore(stored: Any, hint: Any) -> Any:
     if kind in (list, set, frozenset, collections.abc.Sequence, collections.abc.Set):
         build: Callable[[Any], Any] = {collections.abc.Sequence: list, collections.abc.Set: set}.get(kind, kind)
         return build(restore(each, parameters[0] if parameters else Any) for each in _expect(stored, list))
+    if is_stored_response(stored) and kind not in (Any, object):
+        raise TypeError(f"a {kind.__name__} cannot be rebuilt from its status and body")
     return stored
 
 

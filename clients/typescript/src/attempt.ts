@@ -5,16 +5,21 @@ import { type Row, sqlstateOf } from "./connection";
 import type { Database } from "./database";
 import { encodeJson, escapeNonAscii } from "./encoding";
 import { describe } from "./errors";
+import { findLoss } from "./snapshot";
 
 const CLAIM = {
-  text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at)
+  text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at), pg_catalog.pg_postmaster_start_time()
            FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7)`,
   startsWork: true,
   isDurable: true,
 };
 const PERMIT = { text: "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4, $5)", isDurable: true };
 const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
-const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
+const SETTLE = {
+  text: `SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7), pg_catalog.pg_postmaster_start_time(),
+                pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`,
+  isDurable: true,
+};
 const REASSERT = { text: "SELECT ql3.ql3_dispatch_reassert($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
 
 const INVALID_PARAMETER_VALUE = "22023";
@@ -33,6 +38,8 @@ export interface Call {
 }
 
 export class Attempt {
+  /** Set by the claim if the server has lost a success. No permit may be requested then. */
+  loss: string | undefined;
   readonly #holder: [caller: string, token: string];
   readonly #permit = randomUUID();
   #permitRequested = { monotonic: -Infinity, wall: -Infinity };
@@ -45,6 +52,7 @@ export class Attempt {
     const { database, key, identity, observeAfterMs, signal } = this.call;
     try {
       const [row = []] = await database.retry(CLAIM, [...key, ...identity, ...this.#holder, `${observeAfterMs} ms`], until, signal);
+      if (row[0] === "recorded") this.loss = await findLoss(database, row[4], until, signal);
       return row;
     } catch (error) {
       // The claim may still arrive. If this fails too, a later claim frees the item.
@@ -117,6 +125,8 @@ export class Attempt {
     }
     if (reply?.[0] !== "recorded") {
       database.warn(`the outcome of ${key.join(" / ")} is ${outcome}, but the database has another record: ${reply?.[0]}`);
+    } else if (outcome === "succeeded") {
+      database.successes.set(reply[1], { key, place: reply.slice(2) });
     }
   }
 }

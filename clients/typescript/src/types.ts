@@ -27,10 +27,17 @@ export interface OnceOptions {
 
 export type Action<T> = (signal: AbortSignal | undefined) => T | PromiseLike<T>;
 
-/** A value after it has passed through JSON. */
+/** A value after it has passed through JSON. A response keeps only its status and its body. */
 export type Stored<T> = T extends void ? null : AsJson<T>;
 
-type AsJson<T> = T extends { toJSON(): infer Json }
+type StoredResponse<T> = { [Name in keyof T & ("ok" | "status" | "statusCode" | "statusText" | "data")]: AsJson<T[Name]> } & (
+  T extends { bodyUsed: boolean } ? unknown : { [Name in keyof T & ("body" | "text")]: AsJson<T[Name]> });
+type LibraryResponse = { headers: unknown } & ({ status: number } | { statusCode: number }) &
+  ({ bodyUsed: boolean } | { config: unknown } | { request: unknown } | { req: unknown });
+
+type AsJson<T> = T extends LibraryResponse ? StoredResponse<T> : AsPlainJson<T>;
+
+type AsPlainJson<T> = T extends { toJSON(): infer Json }
   ? Json
   : T extends (...values: never[]) => unknown
     ? undefined

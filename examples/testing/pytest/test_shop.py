@@ -51,6 +51,8 @@ def test_retries_charge_once(url: str, retries: int) -> None:
 def test_dead_caller(db: psycopg.Connection, url: str) -> None:
     assert charge(url) == "done"
     db.execute("SELECT ql3.ql3_test_lose_outcome('order-17', 'payment')")
-    assert charge(url) == "busy"  # the caller could still be alive
+    with pytest.raises(ql3.Busy):  # the caller could still be alive
+        charge(url)
     db.execute("SELECT ql3.ql3_test_advance('5 min')")
-    assert charge(url) == "unknown"
+    with pytest.raises(ql3.OutcomeUnknown):
+        charge(url)

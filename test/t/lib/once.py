@@ -22,6 +22,7 @@ from pathlib import Path
 import psycopg2
 
 from once_operator import Operator
+from once_snapshot import Snapshots
 from pooler import Pooler
 from program import Stage, main, ok, same, until
 from proxy import Proxy
@@ -41,6 +42,8 @@ CLIENT_SCENARIOS = ("outcomes", "halted", "eight_at_once", "an_answer_after_givi
                     "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler")
 # CI runs the whole matrix with the Python client, and these with the others.
 BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "killed_in_the_call")
+# These need a process that makes several calls, which ql3 dispatch is not.
+LIBRARY_SCENARIOS = ("a_reverted_snapshot", *("no_reverted_snapshot", "a_test_reset") * EXTENDED)
 
 
 class Client:
@@ -85,7 +88,7 @@ class Client:
             return err.read()
 
 
-class Once:
+class Once(Snapshots):
     """`program` is a command. `cancels` is how many interrupts it takes until it leaves a call that runs."""
 
     scenarios = (*FAULTS, *CLIENT_SCENARIOS, "by_chance") if EXTENDED else BASIC_SCENARIOS

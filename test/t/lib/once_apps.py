@@ -30,7 +30,7 @@ def new_request():
 
 
 def charge(connect, request, run=lambda: "ch_1", **options):
-    return once(connect, request=request, item="card", run=run, **{"action": "charge", **options})
+    return once(connect, request=request, item="card", run=run, **{"action": "charge", "raises": False, **options})
 
 
 def stored(request):

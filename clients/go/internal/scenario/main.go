@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,7 +31,17 @@ func main() {
 		log.Fatal(err)
 	}
 	defer db.Close()
-	request := ql3.Request{UID: os.Args[1], Item: os.Args[2], Action: "test", ObserveAfter: seconds("OBSERVE_AFTER"), Deadline: seconds("DEADLINE")}
+	if os.Args[1] != "-" {
+		call(ctx, db, os.Args[1])
+		return
+	}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		call(ctx, db, lines.Text())
+	}
+}
+
+func call(ctx context.Context, db *pgxpool.Pool, uid string) {
+	request := ql3.Request{UID: uid, Item: os.Args[2], Action: "test", ObserveAfter: seconds("OBSERVE_AFTER"), Deadline: seconds("DEADLINE")}
 	if given := os.Getenv("RESULT"); given != "" {
 		value, result, err := ql3.OnceJSON(ctx, db, request, func(context.Context) (value any, err error) {
 			err = json.Unmarshal([]byte(given), &value)

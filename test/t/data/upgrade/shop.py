@@ -14,7 +14,8 @@ url, provider, *program = sys.argv[1:]
 
 def by_client(order):
     try:
-        return once(url, request=order, item="card", action="charge", run=lambda: subprocess.check_output([provider, order], text=True)).status
+        return once(url, request=order, item="card", action="charge", run=lambda: subprocess.check_output([provider, order], text=True),
+                    raises=False).status
     except Exception as error:
         return type(error).__name__
 
