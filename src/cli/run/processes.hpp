@@ -50,5 +50,7 @@ struct OpenSocket {
 std::optional<std::vector<OpenSocket>> open_sockets(const std::string& name);
 // The remote ports of those that are TCP connections.
 std::set<int> remote_ports(const std::string& name, const std::vector<OpenSocket>& sockets);
+// The local ports of the established TCP connections in this network namespace.
+std::set<int> connected_local_ports();
 
 }  // namespace ql3::cli::wrapper

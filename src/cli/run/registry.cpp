@@ -138,6 +138,7 @@ std::vector<IncarnationTable> Registry::tables() {
                      .reports_obstacles = flag("reports_obstacles"),
                      .notes_takers = flag("notes_takers"),
                      .notes_leftovers = flag("notes_leftovers"),
+                     .spares_sessions = flag("spares_sessions"),
                      .queue_schema = text("queue_schema")});
     seen_catalog_ = listed_catalog_ = text("catalog_mark");
   }

@@ -32,6 +32,7 @@ struct IncarnationTable {
   bool reports_obstacles = false;  // it reports whether anything recovers its jobs
   bool notes_takers = false;       // it tells cheaply whether a worker has taken a job
   bool notes_leftovers = false;
+  bool spares_sessions = false;
   std::string queue_schema = {};
 };
 
@@ -164,6 +165,11 @@ class Registry {
   // The command has exited and left processes behind. `stays`: the wrapper keeps watching them.
   void report_leftovers(const IncarnationTable& table, int wait_status, bool stays);
   std::vector<OwnSession> own_sessions();
+  // The sessions with an ended worker's tag that a live process of this host has open.
+  std::vector<pid_t> sessions_of_others(const Incarnation& ended);
+  // No release terminates them.
+  void spare(const IncarnationTable& table, const Incarnation& ended,
+             std::span<const pid_t> sessions);
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Whether the table has the incarnation, or a job names it. Records its exit in the first case.
   bool knows_ended(const std::string& table, const Incarnation& incarnation, int wait_status);

@@ -1,6 +1,9 @@
 // Whether the wrapper's connection and its worker's sessions reach the server directly.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
+#include "cli/run/processes.hpp"
 #include "cli/run/registry.hpp"
 
 namespace ql3::cli::wrapper {
@@ -16,7 +19,32 @@ SELECT pid, (1000 * pg_catalog.date_part('epoch', pg_catalog.now() - backend_sta
  WHERE application_name = $1::text AND usename = session_user AND datname = current_catalog
    AND backend_type = 'client backend')";
 
+constexpr const char* client_ports_query = R"(
+SELECT pid, client_port
+  FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
+ WHERE application_name = $1::text AND client_addr = pg_catalog.inet_client_addr()
+ ORDER BY pid)";
+
 }  // namespace
+
+std::vector<pid_t> Registry::sessions_of_others(const Incarnation& ended) {
+  const Result result = query(client_ports_query, {ended.tag});
+  const std::set<int> open = result.rows() == 0 ? std::set<int>() : connected_local_ports();
+  std::vector<pid_t> found;
+  for (int row = 0; row < result.rows(); ++row) {
+    if (open.contains(static_cast<int>(result.integer(row, 1))))
+      found.push_back(static_cast<pid_t>(result.integer(row, 0)));
+  }
+  return found;
+}
+
+void Registry::spare(const IncarnationTable& table, const Incarnation& ended,
+                     std::span<const pid_t> sessions) {
+  if (!table.spares_sessions) return;
+  call(table.name, "spare($1::text, $2::integer[])",
+       {ended.tag, fmt::format("{{{}}}", fmt::join(sessions, ","))});
+}
 
 std::vector<OwnSession> Registry::own_sessions() {
   const Result result = query(own_sessions_query, {launch_.self.tag});

@@ -25,6 +25,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
        '_incarnation_obstacle' = ANY (suffixes) AS reports_obstacles,
        '_incarnation_took' = ANY (suffixes) AS notes_takers,
        '_incarnation_leftovers' = ANY (suffixes) AS notes_leftovers,
+       '_incarnation_spare' = ANY (suffixes) AS spares_sessions,
        home.nspname AS queue_schema
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
@@ -33,7 +34,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
          FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
                       ('_incarnation_shutdown'), ('_incarnation_fenced'), ('_incarnation_recover'),
                       ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle'),
-                      ('_incarnation_took'), ('_incarnation_leftovers')) AS wanted (suffix)
+                      ('_incarnation_took'), ('_incarnation_leftovers'), ('_incarnation_spare')) AS wanted (suffix)
         WHERE (SELECT true FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
