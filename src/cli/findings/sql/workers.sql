@@ -35,7 +35,8 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                     WHERE left(t.client_name, 20) = left(i.id, 20)
                       AND (t.noted_at > left_at OR a.pid = t.backend AND a.query_start > left_at)) AS has_left_session,
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
-                 date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after
+                 date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after,
+                 floor(date_part('epoch', @closed_window@)) AS closed_window
             FROM (@incarnations@) AS i,
                  LATERAL (SELECT to_jsonb(i) -> 'has_worker' = 'false' AS has_no_worker OFFSET 0) AS stated,
                  LATERAL (SELECT CASE WHEN has_no_worker AND ended_at IS NULL AND to_jsonb(i) ->> 'wait_status' IS NOT NULL
