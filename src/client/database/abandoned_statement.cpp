@@ -20,6 +20,7 @@ constexpr std::chrono::seconds cancel_patience{1};
 constexpr int pending_cancels_max = 16;
 
 std::atomic<bool> cancels_abandoned = false;
+std::atomic<bool> commits_locally = false;
 std::atomic<int> pending_cancels = 0;
 
 // PQcancel has no time limit, so it gets a thread.
@@ -42,7 +43,12 @@ bool start_cancel_request(PGconn* connection) {
 
 }  // namespace
 
-void cancel_abandoned_statements() { cancels_abandoned = true; }
+void cancel_abandoned_statements(bool waits_for_standby) {
+  cancels_abandoned = true;
+  commits_locally = !waits_for_standby;
+}
+
+bool commits_wait_for_standby() { return !commits_locally; }
 
 bool cancels_through_pooler(const pg_conn* connection) {
   // PgBouncer announces a random number as the process ID. Those of Linux have at most 22 bits.

@@ -12,7 +12,9 @@ inline constexpr char standby_wait_ended[] =
     "canceling wait for synchronous replication: the commit may not have been replicated";
 
 // For the whole process. It adds up to two seconds to a call that times out.
-void cancel_abandoned_statements();
+// `waits_for_standby` is false if the process commits only locally.
+void cancel_abandoned_statements(bool waits_for_standby = true);
+bool commits_wait_for_standby();
 
 // Whether a cancel request would go to a pooler. PgBouncer 1.18 to 1.20 can crash on one that a
 // slow server holds up, so it must be sent only where a commit can wait for a standby.

@@ -125,7 +125,8 @@ struct Connection::Link {
     if (cancels_through_pooler(owner.link_->connection)) {
       constexpr const char* standbys =
           "SELECT pg_catalog.current_setting('synchronous_standby_names')";
-      may_cancel = !Result(exchange(owner, standbys, {}, until)).text(0, 0).empty();
+      may_cancel = commits_wait_for_standby() &&
+                   !Result(exchange(owner, standbys, {}, until)).text(0, 0).empty();
     }
     owner.link_->may_cancel = may_cancel;
     if (sessions_avoid_jit) turn_jit_off(owner, until);
@@ -148,7 +149,7 @@ struct Connection::Link {
   // waiting commits may have filled the pool.
   bool should_cancel(const ConnectionOptions& options) const {
     if (!may_cancel.has_value()) return false;
-    if (*may_cancel) return true;
+    if (*may_cancel || !commits_wait_for_standby()) return *may_cancel;
     try {
       Connection other(options);
       other.connect(std::chrono::seconds(1));
