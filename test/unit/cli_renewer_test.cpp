@@ -66,8 +66,9 @@ struct RenewerRig {
     made.command = {"worker"};
     made.self.started = clock.now();
     made.lease = 12s;
-    made.presume_after = presume_after;
-    made.no_freeze = presume_after.has_value();
+    made.mode = presume_after ? Mode::presume : Mode::lease;
+    made.is_mode_stated = true;
+    made.presume_after = presume_after.value_or(0s);
     return made;
   }
 

@@ -21,11 +21,11 @@ bool takes_entry_tests(const Registration& registration) {
 // A password in the connection string or the environment can expire while the session lasts. That
 // must show before the session is lost.
 std::optional<Clock::Time> next_password_test(const Launch& launch) {
-  if (!launch.presume_after || connection_setting(launch.database, "password").empty()) {
+  if (launch.mode != Mode::presume || connection_setting(launch.database, "password").empty()) {
     return std::nullopt;
   }
   return launch.now() +
-         jittered(std::min<Clock::Length>(5 * *launch.presume_after, std::chrono::minutes(5)));
+         jittered(std::min<Clock::Length>(5 * launch.presume_after, std::chrono::minutes(5)));
 }
 
 // Returns the reason if no connection could be had. A locked table says nothing about that.

@@ -63,8 +63,8 @@ std::string age_parameter(const Incarnation& incarnation) {
 }
 
 std::string patience_of(const RenewalTerms& terms) {
-  if (!terms.presume_after) return "NULL";
-  return fmt::format("'{}'", interval_parameter(*terms.presume_after));
+  if (terms.presume_after == Milliseconds(0)) return "NULL";
+  return fmt::format("'{}'", interval_parameter(terms.presume_after));
 }
 
 }  // namespace

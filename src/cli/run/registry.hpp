@@ -44,7 +44,7 @@ struct RenewalTerms {
   bool will_freeze = false;
   // The commit waits for the synchronous standby, and fails without its confirmation.
   bool is_durable = false;
-  std::optional<Milliseconds> presume_after = {};
+  Milliseconds presume_after{0};  // zero: never
   bool end_is_sign = false;  // the end of the wrapper's session would show that its container ended
   bool tag_seen = false;
   bool reconnected = false;

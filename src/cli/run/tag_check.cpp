@@ -47,7 +47,7 @@ void TagCheck::announce_protection(TableGroup tables) {
 void TagCheck::look_for_tag(TableGroup tables, bool is_pooled) {
   const Clock::Time now = launch_.now();
   const Clock::Length age = now - launch_.self.started;
-  const bool awaits_session = launch_.presume_after && !is_pooled && !keeps_session_;
+  const bool awaits_session = launch_.mode == Mode::presume && !is_pooled && !keeps_session_;
   if ((arrived_ && !awaits_session) || tables.empty() || now < next_) return;
 
   const TaggedSessions sessions = registry_.sessions();
