@@ -4,9 +4,6 @@
 -- Only the adapter's job_rows and sampled_rows read the job table. PL/pgSQL hides their queries from the
 -- planner, so that Citus joins their result on the coordinator, which alone has ql3's objects.
 
-DROP FUNCTION IF EXISTS ql3_home.job_rows(boolean), ql3_home.job_rows(boolean, text[]), ql3_home.job_rows(text),
-                        ql3_home.running_job(text);
-
 CREATE INDEX IF NOT EXISTS ql3_home_incarnations_tag ON ql3_home.incarnations (left(id, 20));
 
 -- The part of a name that may be a tag. All tags have one length, so none is the start of another. A

@@ -7,7 +7,6 @@ SELECT j.keys, coalesce(a.deaths, 0), ql3_home.start_zone()
 $$;
 
 -- This form does not read ahead.
-DROP FUNCTION IF EXISTS ql3_home.is_known_dead(text, text, timestamptz, xid);
 CREATE OR REPLACE FUNCTION ql3_home.is_known_dead(
   job_id text, judged_run text, judged_lost_at timestamptz, row_version xid, ended text)
 RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT false $$;

@@ -7,8 +7,6 @@
 
 -- The wrappers that have been silent for their whole time, as have their workers, while the caller
 -- cannot connect.
-DROP FUNCTION IF EXISTS ql3_home.incarnation_crowding(text, text[], timestamptz[]),
-                        ql3_home.incarnation_evict(text, text[], timestamptz[], boolean);
 CREATE FUNCTION ql3_home.incarnation_crowding(tag text, tags text[], activity timestamptz[])
 RETURNS TABLE (late_tag text, late_session integer, late_renewed timestamptz, silent_since timestamptz)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$

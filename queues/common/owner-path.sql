@@ -3,7 +3,6 @@
 -- The schemas that the table's owner searches after a login. In one that is shared, another role could
 -- create a function that ql3 would run as the owner. A superuser, the database's owner and the owner's
 -- members are not other roles. Without `trusts_session`, the caller's own path does not count.
-DROP FUNCTION IF EXISTS ql3_home.owner_schemas();
 CREATE OR REPLACE FUNCTION ql3_home.owner_schemas(trusts_session boolean) RETURNS TABLE (schema name, is_shared boolean)
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE

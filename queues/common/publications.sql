@@ -18,7 +18,7 @@ BEGIN
       JOIN pg_class AS t ON t.oid = listed.prrelid
       JOIN pg_namespace AS n ON n.oid = t.relnamespace
      WHERE n.nspname = ql3_given.home() AND t.relname LIKE 'ql3%incarnations'
-       AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = t.oid AND attname = 'renewed_db');
+       AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = t.oid AND attname = 'leased_at' AND attgenerated = '');
   END IF;
   IF publication IS NOT NULL THEN
     RAISE object_not_in_prerequisite_state USING

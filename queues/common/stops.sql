@@ -1,34 +1,29 @@
 -- Requests to stop a worker: "ql3 requeue --stop-worker", --max-runtime, --restart-stalled and the fence.
 -- The wrapper accepts a request after a renewal. Its exit record is then ordinary evidence of a death.
 
--- A wrapper of release 1.1.0 never asks for requests, and so never sets this.
-ALTER TABLE ql3_home.incarnations
-  ADD COLUMN IF NOT EXISTS stoppable boolean NOT NULL DEFAULT false;
-
 -- A row is kept for 30 days. It has no job if the worker was stopped for a job of another queue.
 CREATE TABLE IF NOT EXISTS ql3_home.stops (
-  request      uuid PRIMARY KEY DEFAULT gen_random_uuid(),
-  incarnation  text COLLATE "C" NOT NULL,
-  job_id       text COLLATE "C",
-  run_id       text,
-  lost_at      timestamptz,
-  grace        interval,
-  automatic    boolean NOT NULL DEFAULT false,
-  requested_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-  expires_at   timestamptz,  -- unless the wrapper has accepted it by then
-  accepted_at  timestamptz,
-  outcome      text CHECK (outcome IN ('cancelled', 'requeued', 'discarded'))
+  request       uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  incarnation   text COLLATE "C" NOT NULL,
+  job_id        text COLLATE "C",
+  run_id        text,
+  lost_at       timestamptz,
+  grace         interval,
+  automatic     boolean NOT NULL DEFAULT false,
+  requested_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
+  expires_at    timestamptz,  -- unless the wrapper has accepted it by then
+  accepted_at   timestamptz,
+  outcome       text CHECK (outcome IN ('cancelled', 'requeued', 'discarded')),
+  -- The job has overrun --max-runtime before, and does not run again.
+  is_last       boolean NOT NULL DEFAULT false,
+  -- A stop by --restart-stalled has no job either.
+  stalled_queue text,
+  stalled_due   timestamptz,  -- of its oldest job
+  reported_at   timestamptz,  -- to the audit log
+  -- Nor has the stop of a worker that has already lost a job. It never expires. Without a fence it is
+  -- cancelled from the start, and only tells "ql3 doctor" that the job may run twice.
+  lost_job      text COLLATE "C"
 );
--- The job has overrun --max-runtime before, and does not run again.
-ALTER TABLE ql3_home.stops ADD COLUMN IF NOT EXISTS is_last boolean NOT NULL DEFAULT false;
--- A stop by --restart-stalled has no job either.
-ALTER TABLE ql3_home.stops
-  ADD COLUMN IF NOT EXISTS stalled_queue text,
-  ADD COLUMN IF NOT EXISTS stalled_due   timestamptz,  -- of its oldest job
-  ADD COLUMN IF NOT EXISTS reported_at   timestamptz;  -- to the audit log
--- Nor has the stop of a worker that has already lost a job. It never expires. Without a fence it is
--- cancelled from the start, and only tells "ql3 doctor" that the job may run twice.
-ALTER TABLE ql3_home.stops ADD COLUMN IF NOT EXISTS lost_job text COLLATE "C";
 UPDATE ql3_home.stops SET outcome = 'cancelled'
  WHERE NOT ql3_home.has_fence() AND lost_job IS NOT NULL AND accepted_at IS NULL AND outcome IS NULL;
 CREATE INDEX IF NOT EXISTS ql3_home_stops_incarnation ON ql3_home.stops (incarnation);
@@ -117,7 +112,6 @@ END $$;
 --
 -- A wrapper that passes idle_for can also get a stalled queue's name, with NULL for `overran`. That
 -- row has no grace period while the worker is only a suspect.
-DROP FUNCTION IF EXISTS ql3_home.incarnation_stop(text, boolean);
 CREATE OR REPLACE FUNCTION ql3_home.incarnation_stop(
   tag text, stopping boolean, idle_for interval DEFAULT NULL)
 RETURNS TABLE (job text, grace_ms bigint, overran boolean) LANGUAGE plpgsql SECURITY DEFINER

@@ -1,7 +1,6 @@
 -- Fills the table of queue-takes.sql. A session calls this for at most one take in 2 s. It writes
 -- once in 30 s for each queue, or ten times within --restart-stalled if that is more often. No failure
 -- here affects the job's record.
-DROP FUNCTION IF EXISTS ql3_home.note_queue(record, text);
 CREATE OR REPLACE FUNCTION ql3_home.note_queue(job anyelement, its_worker text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '10ms' AS $$
 DECLARE

@@ -46,10 +46,10 @@ CREATE TABLE IF NOT EXISTS ql3_home.takes (
   day     date,
   wrapped boolean,
   columns text[],
+  -- The columns that the take has changed by 1 or -1; see table-limits.sql.
+  steps   jsonb,
   PRIMARY KEY (day, wrapped, columns)
 );
--- The columns that the take has changed by 1 or -1; see table-limits.sql.
-ALTER TABLE ql3_home.takes ADD COLUMN IF NOT EXISTS steps jsonb;
 
 CREATE OR REPLACE FUNCTION ql3_home.counted_columns(old_row record, new_row record)
 RETURNS jsonb LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$

@@ -135,7 +135,12 @@ def check_halts(db, restored):
          f"{db.name}: old halts are not audited again")
 
 
-def check_dispatches(db):
+def late_success_wins(db):
+    """From 1.12.0 on, a caller's success replaces an operator's failure. Each release's decision must stay as it was stored."""
+    return db.column("SELECT state FROM ql3.dispatches WHERE item = 'conflict'") == ["succeeded"]
+
+
+def check_dispatches(db, has_late_success):
     marker = db.server.files / f"{db.name}.paid"
 
     def dispatch(item, arguments=AMOUNT):
@@ -143,7 +148,7 @@ def check_dispatches(db):
                       "--", "touch", marker, user="supervisor")
 
     same({item: (db.column(CLAIM, item, AMOUNT, token("again"), "1 h")[0], dispatch(item).returncode) for item in REPEATS},
-         REPEATS, f"{db.name}: a repeat reports the stored outcome")
+         REPEATS | ({"conflict": ("concluded", 12)} if has_late_success else {}), f"{db.name}: a repeat reports the stored outcome")
     used = [(item, token(item)) for item in REPEATS if item != "claimed"] + [(item, token("again")) for item in REPEATS]
     same([each for each in used if db.column(PERMIT, *each) != [False]], [], f"{db.name}: no second permit")
     for item, outcome in (("succeeded", "succeeded"), ("pruned", "succeeded"), ("failed", "failed"), ("unknown", "unknown")):

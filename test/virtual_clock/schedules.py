@@ -102,6 +102,11 @@ class Schedule:
                 world.wait(seconds)
             world.wait(chance.choice([0, 1, 6]))
 
+        # A host that is lost after its worker has outlived its wrapper waits until the server closes its sessions.
+        for host in self.dead:
+            if any(each["used"] > host.reported_at + 10 or host.reported_at < world.started for each in host.worker_sessions):
+                host.lose_sessions()
+
         def is_recovered():
             return all(self.jobs[host] in world.requeued for host in self.dead)
         world.wait(RETRY + PROMISE, is_recovered)

@@ -4,6 +4,7 @@ import atexit
 import contextlib
 import functools
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -145,7 +146,10 @@ class Session:
 
 
 def incarnation_sql(name="leases", schema="public"):
-    text = Path(f"{PRESETS}/common/{name}.sql").read_text(encoding="ascii")
+    """As tools/lease-scripts joins it."""
+    parts = ["common/incarnations", "upgrades/leases"] * (name == "leases") + [f"common/{name}"]
+    text = "".join(Path(f"{PRESETS}/{part}.sql").read_text(encoding="ascii") for part in parts)
+    text = re.sub(r"-- Only a preset has the other columns.*?(?=PRIMARY KEY)", "", text, flags=re.S)
     return text.replace("ql3_home.source", f"{schema}.jobs").replace("ql3_home.", f"{schema}.ql3_").replace("ql3_home_", "ql3_")
 
 

@@ -1,0 +1,24 @@
+-- Installs or upgrades the leases and exit records of "ql3 run" for a custom source.
+-- Run this as the owner of the source view, in one transaction. It can be rerun.
+
+-- A logical subscriber stops at a table or a column that it lacks. A publication that no slot reads does no harm.
+DO $ql3$
+DECLARE
+  incarnations constant regclass := pg_catalog.to_regclass($name$ql3_home.incarnations$name$);
+BEGIN
+  IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute
+                  WHERE attrelid = incarnations AND attname = 'leased_at' AND attgenerated = '')
+     AND (EXISTS (SELECT FROM pg_catalog.pg_publication WHERE puballtables)
+          OR EXISTS (SELECT FROM pg_catalog.pg_publication_tables
+                      WHERE pg_catalog.format('%I.%I', schemaname, tablename) = (
+                              SELECT identity FROM pg_catalog.pg_identify_object('pg_catalog.pg_class'::regclass, incarnations, 0))))
+     AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots
+                  WHERE plugin = 'pgoutput' AND database = pg_catalog.current_database())
+     AND nullif(pg_catalog.current_setting('ql3_setup.allow_published', true), '')::boolean IS NOT TRUE THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = 'a publication would include a new table or column of this script',
+      DETAIL = 'A subscriber that lacks it stops replicating.',
+      HINT = 'Run the script on each subscriber first. Then repeat it here with PGOPTIONS="-c ql3_setup.allow_published=on", '
+             'and run on each subscriber: ALTER SUBSCRIPTION name REFRESH PUBLICATION;';
+  END IF;
+END $ql3$;

@@ -1,0 +1,2 @@
+ALTER TABLE IF EXISTS ql3_home.records
+  ADD COLUMN IF NOT EXISTS taken_at timestamptz;
