@@ -20,7 +20,7 @@ DEPLOYS = {
 
 
 class Site:
-    def __init__(self, name):
+    def __init__(self, name, installer=PROGRAM):
         self.server = tap.Throwaway(name, "fsync=off", "max_connections=200")
         Session(dsn_of(self.server)).rows("CREATE ROLE app LOGIN")
         Session(dsn_of(self.server)).rows("CREATE DATABASE app OWNER app")
@@ -32,10 +32,10 @@ class Site:
         self.folder.chmod(0o777)
         shutil.copy(Path(__file__).with_name("worker"), self.folder)
         self.environment = {"DATABASE_URL": self.dsn, "QL3_STATE_DIR": str(SCRATCH / "state")}
-        self.ql3("setup", "--yes", "--table", "jobs", "--running", "status = 'running'", "--requeue", "status = 'queued'")
+        self.ql3("setup", "--yes", "--table", "jobs", "--running", "status = 'running'", "--requeue", "status = 'queued'", program=installer)
 
-    def ql3(self, *words):
-        return subprocess.run([PROGRAM, *words], env=ENVIRONMENT | self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+    def ql3(self, *words, program=PROGRAM):
+        return subprocess.run([program, *words], env=ENVIRONMENT | self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               text=True, timeout=tap.DEADLINE, check=False).stdout
 
 
