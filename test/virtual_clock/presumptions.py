@@ -228,8 +228,10 @@ def long_job_without_wrapper(world, cast):
     scene = cast().with_witness()
     go_on_without_wrapper(world, scene, 12)
     world.wait(3 * T)
-    assert world.listed()[1]["incarnation_silence"]["reason"] == "worker_connected", "the source says why the job waits"
     scene.expect_unharmed(1)
+    scene.victim.habit = "polls"
+    go_on_without_wrapper(world, scene, 14)
+    assert world.listed()[1]["incarnation_silence"]["reason"] == "worker_connected", "the source says why the job waits"
 
 
 @row
@@ -248,6 +250,16 @@ def only_the_worker_returns_after_a_restart(world, cast):
     world.restart()
     scene.victim.worker_sessions = [world.connect(scene.victim.tag)]
     scene.expect_unharmed(3 * T)
+
+
+@row
+def host_lost_with_the_primary(world, cast):
+    """Its worker has also read from the standby, which keeps that session through its promotion."""
+    scene = cast().with_witness()
+    scene.victim.pause()
+    world.started -= 3600
+    world.close([each for each in world.sessions if each not in scene.victim.worker_sessions])
+    scene.expect_rerun("silent")
 
 
 @row
