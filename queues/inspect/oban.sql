@@ -25,8 +25,9 @@ SELECT CASE WHEN NOT EXISTS (SELECT FROM ql3_optional.oban_producers AS p)
             THEN EXISTS (SELECT FROM ql3_optional.oban_peers AS p WHERE expires_at > now() AT TIME ZONE 'UTC') END
   FROM (SELECT NULL::timestamp AS expires_at) AS none;
 
-CREATE VIEW ql3_inline.last_attempt AS
-SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND attempt >= max_attempts;
+CREATE VIEW ql3_inline.fate AS
+SELECT id::text, attempt >= max_attempts AS is_last
+  FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND state = 'executing';
 
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs

@@ -47,10 +47,16 @@ LATERAL (SELECT id::text, false, NULL::text, started_on, heartbeat_on FROM ql3_q
           WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])
             AND state = 'active') AS r;
 
-CREATE VIEW ql3_inline.last_attempt AS
-SELECT id::text FROM ql3_queue.jobs
+-- Of the policies, only stately lets a job be active while another with its key is in state retry.
+CREATE VIEW ql3_inline.fate AS
+SELECT id::text, id || '/' || name AS job_key, retry_count >= retry_limit AS is_last,
+       policy = 'stately' AND EXISTS (
+         SELECT FROM ql3_queue.jobs AS other
+          WHERE other.name = j.name AND other.policy = 'stately' AND other.state = 'retry'
+            AND coalesce(other.singleton_key, '') = coalesce(j.singleton_key, '')) AS lacks_place
+  FROM ql3_queue.jobs AS j
  WHERE name = ANY (ARRAY(SELECT name FROM ql3_queue.queue)) AND id = ANY (ql3_given.ids()::uuid[])
-   AND state = 'active' AND retry_count >= retry_limit;
+   AND state = 'active';
 
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs

@@ -33,6 +33,13 @@ SELECT id::text,
        (SELECT last_heartbeat FROM ql3_queue.procrastinate_workers WHERE id = j.worker_id)
   FROM ql3_queue.jobs AS j WHERE id = ANY (ql3_given.ids()::bigint[]) AND status = 'doing';
 
+CREATE VIEW ql3_inline.fate AS
+SELECT job.* FROM (SELECT false AS abort_requested, NULL::text AS queueing_lock) AS in_other_releases,
+LATERAL (
+  SELECT id::text, abort_requested AS is_withdrawn,
+         CASE WHEN queueing_lock IS NOT NULL THEN ql3_home.has_twin(id) END AS has_twin
+    FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status = 'doing') AS job;
+
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND status IN ('todo', 'doing');
 

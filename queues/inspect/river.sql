@@ -20,8 +20,9 @@ SELECT queue::text FROM ql3_queue.jobs
  WHERE state IN ('completed', 'cancelled', 'discarded') AND finalized_at > ql3_given.since()
    AND attempted_at > ql3_given.since();
 
-CREATE VIEW ql3_inline.last_attempt AS
-SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND attempt >= max_attempts;
+CREATE VIEW ql3_inline.fate AS
+SELECT id::text, attempt >= max_attempts AS is_last, metadata ->> 'cancel_attempted_at' IS NOT NULL AS is_withdrawn
+  FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND state = 'running';
 
 CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_queue.jobs WHERE id = ANY (ql3_given.ids()::bigint[]) AND finalized_at IS NULL;

@@ -42,6 +42,10 @@ SELECT c.job_id::text,
                NULL::timestamp AS last_heartbeat_at) AS none
  WHERE c.job_id = ANY (ql3_given.ids()::bigint[]);
 
+-- The source also lists a job that Solid Queue's supervisor has failed, which has no claim.
+CREATE VIEW ql3_inline.fate AS
+SELECT id::text FROM ql3_queue.solid_queue_jobs WHERE id = ANY (ql3_given.ids()::bigint[]);
+
 CREATE VIEW ql3_inline.unfinished AS
 SELECT job_id::text FROM (
   SELECT job_id FROM ql3_queue.jobs

@@ -40,6 +40,10 @@ SELECT id::text FROM ql3_home.job_rows(true) WHERE id = ANY (ql3_given.ids()::ql
 SELECT id::text FROM ql3_home.records
  WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND row_xmin = ql3_home.row_xmin(id::text, keys);
 
+-- The row names the worker, whoever finishes the job.
+CREATE VIEW ql3_inline.handoff AS
+SELECT WHERE false;
+
 -- A retry, or the next run of a recurring task, is due after the earlier attempt's start. ql3 itself
 -- requeues the job of a live wrapper if a child process has died.
 CREATE VIEW ql3_inline.timeouts AS

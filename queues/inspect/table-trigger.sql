@@ -28,6 +28,10 @@ CREATE VIEW ql3_inline.unfinished AS
 SELECT id::text FROM ql3_inline.recorded_rows AS a
  WHERE id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND (is_running OR is_requeued);
 
+-- A row if processes other than a job's taker were seen to finish it.
+CREATE VIEW ql3_inline.handoff AS
+SELECT WHERE (SELECT * FROM ql3_home.takers_finish()) IS FALSE;
+
 -- The source names no holder once a process outside ql3 run has written the row.
 CREATE VIEW ql3_inline.live_holder AS
 SELECT a.id::text FROM ql3_home.records AS a, ql3_home.incarnation_states AS i

@@ -33,7 +33,16 @@ CREATE VIEW ql3_inline.never_used AS
 SELECT true AS is_unused FROM CAST(pg_get_serial_sequence('ql3_queue.jobs', 'id') AS regclass) AS ids
  WHERE ids IS NOT NULL AND pg_sequence_last_value(ids) IS NULL AND NOT EXISTS (SELECT FROM ql3_queue.jobs);
 
-CREATE VIEW ql3_inline.last_attempt AS
-SELECT a.id::text FROM ql3_home.records AS a
- WHERE a.id = ANY (ql3_given.ids()::ql3_queue.id_type[]) AND ql3_home.can_fail()
-   AND ql3_home.matches_fail_when(a.id::text, a.keys);
+-- --fail-when is evaluated in the worker's time zone, as in the transition.
+CREATE VIEW ql3_inline.fate AS
+SELECT job.id, known.deaths AS recorded_deaths, ql3_home.can_fail() AS can_fail,
+       CASE WHEN NOT (ql3_home.can_fail() AND ql3_home.has_fail_when()) THEN false
+            WHEN set_config('TimeZone', coalesce(known.time_zone, ql3_home.login_time_zone()), true) IS NOT NULL
+            THEN ql3_home.matches_fail_when(job.id, known.keys) END AS is_last,
+       CASE WHEN (SELECT EXISTS (SELECT FROM ql3_home.counter_limits()))
+            THEN ql3_home.used_up(job.id, known.keys, false) END AS used_up,
+       (SELECT EXISTS (SELECT FROM ql3_home.counter_limits() WHERE columns && ql3_home.requeue_columns())) AS has_later_limit,
+       (SELECT ql3_home.doubts_clean_exit()) AS doubts_clean_exit,
+       EXISTS (SELECT FROM ql3_inline.handoff AS handoff) AS hands_jobs_on
+  FROM unnest(ql3_given.ids()::text[]) AS job (id),
+       LATERAL (SELECT * FROM ql3_home.find_attempt(job.id::ql3_queue.id_type) LIMIT 1) AS known;

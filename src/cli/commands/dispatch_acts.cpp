@@ -1,5 +1,6 @@
 // The acts of an operator on dispatches: override, record, acknowledge-conflict,
 // confirm-promotion, halt and unhalt.
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <stdexcept>
@@ -33,7 +34,21 @@ struct DispatchAct {
   std::string reason;
 };
 
+// True also if the attempt cannot be read, which the override itself then reports.
+bool may_have_live_caller(const DispatchAct& of) {
+  try {
+    Connection connection(connection_to(of.database));
+    return std::ranges::any_of(oncall::find_attempts(connection, of.attempt),
+                               &oncall::Attempt::caller_may_act);
+  } catch (const StoreError&) {
+    return true;
+  }
+}
+
 int override_attempt(const DispatchAct& of) {
+  const bool denies_effect = of.outcome == "failed" || of.outcome == "not_sent";
+  if (denies_effect && !of.consent.yes && may_have_live_caller(of))
+    fmt::print(stderr, "{}\n", oncall::ended_caller_step);
   const char* const finality = of.outcome == "succeeded"
                                    ? "this cannot be undone"
                                    : "a success that is found later replaces it";

@@ -8,8 +8,10 @@
 
 namespace ql3::cli::findings {
 
-void DispatchExaminer::examine(Connection& control, bool covers_setup, Report& report) {
-  const DispatchFacts facts = read_dispatch_facts(control);
+void DispatchExaminer::examine(Connection& control, bool covers_setup, ClosedAttempts* closed,
+                               Report& report) {
+  DispatchFacts facts = read_dispatch_facts(control);
+  if (!facts.is_visible && closed != nullptr) facts.undecided = closed->read_undecided(control);
   examine_dispatches(facts, report);
   if (!facts.is_in_use) return;
   // Without the checks of the setup, only a lost permit is reported.

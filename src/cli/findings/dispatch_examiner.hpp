@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "cli/findings/closed_attempts.hpp"
 #include "cli/findings/dispatch_readiness.hpp"
 #include "cli/findings/paced.hpp"
 
@@ -10,8 +11,8 @@ namespace ql3::cli::findings {
 
 class DispatchExaminer {
  public:
-  // Call it after the queues were examined. Throws StoreError.
-  void examine(Connection& control, bool covers_setup, Report& report);
+  // Call it after the queues were examined. `closed` may be null. Throws StoreError.
+  void examine(Connection& control, bool covers_setup, ClosedAttempts* closed, Report& report);
 
  private:
   DispatchReadiness readiness_;

@@ -2,6 +2,8 @@
 // setup, workers.cpp and protection.cpp for workers, jobs.cpp and waiting.cpp for jobs.
 #pragma once
 
+#include <memory>
+
 #include "cli/findings/dispatch_examiner.hpp"
 #include "cli/findings/finding.hpp"
 #include "cli/findings/paced.hpp"
@@ -21,12 +23,14 @@ struct ExaminerOptions {
   bool counts_fates = false;
   bool needs_queue = false;         // an overview without any queue is a failure
   bool skips_other_owners = false;  // --own-queues
+  std::shared_ptr<ClosedAttempts> closed_attempts = {};  // of a supervisor
 };
 
 // Thread rule: any thread.
 class Examiner {
  public:
-  Examiner(oncall::QueueFacts& queue, ExaminerOptions options) : queue_(queue), options_(options) {}
+  Examiner(oncall::QueueFacts& queue, ExaminerOptions options)
+      : queue_(queue), options_(std::move(options)) {}
 
   // `control` has the extension, and may be the queue's database. Throws StoreError if that cannot
   // be read, or without it, the queue's database. Whatever else cannot be read is a finding.

@@ -87,8 +87,11 @@ struct Report {
   std::vector<Finding> warnings() const;
   // The kinds whose jobs this login cannot see.
   std::vector<std::string> unread_kinds() const;
-  // "3 items need attention", or else what was checked.
+  // "3 items need attention", or else what was checked. It also names a halt of dispatch, and
+  // dispatches that this login cannot see.
   std::string headline() const;
+  // Whether this login has seen everything, and has found no problem.
+  bool is_all_clear() const;
 };
 
 // For a screen: the healthy workers with the same result become one finding, without its

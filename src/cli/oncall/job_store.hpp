@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "cli/oncall/holds.hpp"
 #include "cli/oncall/jobs.hpp"
 
 namespace ql3::cli::oncall {
@@ -78,6 +79,11 @@ class JobStore {
   virtual void set_parked(std::span<Target> targets, bool is_parked, const std::string& reason) = 0;
   // Returns false if the kind was in that state already.
   virtual bool set_paused(bool is_paused, const std::string& reason) = 0;
+  // The park of a job, or for an empty ID the pause of the kind.
+  virtual std::optional<Hold> hold_of(const std::string& id) = 0;
+  // Ends that hold only if it still has the token, and returns whether it did.
+  virtual bool end_hold(const std::string& id, const std::string& token,
+                        const std::string& reason) = 0;
   // Requeues those that are eligible, and still in the attempt that list() returned. The results
   // are also valid after an exception.
   virtual void requeue(std::span<Requeue> items, const std::string& reason, bool force) = 0;

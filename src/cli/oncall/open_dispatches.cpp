@@ -32,10 +32,19 @@ SELECT attempt, request_uid, item, action, state AS standing, state, detail, cla
   FROM ql3.dispatch_attempts
  WHERE attempt = ANY ((SELECT unpermitted_successes FROM ql3.dispatch_usage)::uuid[]))sql";
 
+// Attempt::is_unpermitted, for a row of `attempts`. Only an overdue one needs it.
+constexpr const char* is_unpermitted_column = R"sql(
+CASE WHEN standing = 'overdue'
+     THEN (SELECT a.never_permitted AND a.writer_outcome IS NULL FROM ql3.dispatch_attempts AS a
+            WHERE a.attempt = attempts.attempt) END IS TRUE)sql";
+
 constexpr const char* attempt_page_template = R"sql(
-SELECT attempt, request_uid, item, standing, state, action, detail, {age} AS age
+SELECT attempt, request_uid, item, standing, state, action, detail, {age} AS age,
+       {is_unpermitted} AS is_unpermitted
   FROM ({attempts}) AS attempts
- WHERE ($1::text IS NULL OR standing = $1::text)
+ WHERE ($1::text IS NULL OR standing = $1::text
+        OR standing = 'overdue'
+           AND $1::text = CASE WHEN {is_unpermitted} THEN 'claimed' ELSE 'unknown' END)
    AND ($2::text IS NULL OR coalesce(action, '(pruned)') = $2::text)
    AND ($3::text IS NULL OR cause = $3::text)
  ORDER BY claimed_at, attempt LIMIT {limit} OFFSET {offset})sql";
@@ -57,10 +66,11 @@ std::string attempts_with_cause(const Parameter& cause) {
 
 std::vector<Attempt> read_attempt_page(Connection& connection, const std::string& source,
                                        const AttemptFilter& filter, const Parameter& search) {
-  const std::string query = fmt::format(
-      attempt_page_template, fmt::arg("age", age_of("claimed_at")), fmt::arg("attempts", source),
-      fmt::arg("limit", filter.limit), fmt::arg("offset", filter.offset));
-  std::vector<Parameter> parameters = {filter.standing, filter.action, filter.cause};
+  const std::string query =
+      fmt::format(attempt_page_template, fmt::arg("age", age_of("claimed_at")),
+                  fmt::arg("attempts", source), fmt::arg("is_unpermitted", is_unpermitted_column),
+                  fmt::arg("limit", filter.limit), fmt::arg("offset", filter.offset));
+  std::vector<Parameter> parameters = {filter.state, filter.action, filter.cause};
   if (search) parameters.push_back(search);
   std::vector<Attempt> attempts;
   for (const Row& row : fetch(connection, query, parameters)) {
@@ -73,6 +83,7 @@ std::vector<Attempt> read_attempt_page(Connection& connection, const std::string
     attempt.action = row.text("action");
     attempt.detail = row.text("detail");
     attempt.age = row.age("age");
+    attempt.is_unpermitted = row.flag("is_unpermitted");
   }
   return attempts;
 }
@@ -99,9 +110,12 @@ AttemptPage search_attempts(Connection& connection, const std::string& search,
 
 std::map<std::string, std::int64_t> count_open_attempts(Connection& connection) {
   std::map<std::string, std::int64_t> counts;
-  for (const Row& row : fetch(
-           connection, "SELECT standing, pg_catalog.count(*) FROM ql3.dispatches_open GROUP BY 1"))
-    counts[row[0]] = row.number(1);
+  const std::string query = fmt::format(
+      "SELECT standing, NOT permitted AND {}, pg_catalog.count(*)"
+      " FROM ql3.dispatches_open AS attempts GROUP BY 1, 2",
+      is_unpermitted_column);
+  for (const Row& row : fetch(connection, query))
+    counts[plain_state(row[0], row.flag(1))] += row.number(2);
   return counts;
 }
 

@@ -9,8 +9,9 @@
 
 namespace ql3::cli::oncall {
 
-inline constexpr std::array<const char*, 5> open_standings = {"conflict", "unknown", "overdue",
-                                                              "in flight", "claimed"};
+// The results of plain_state().
+inline constexpr std::array<const char*, 4> open_states = {"conflict", "unknown", "in flight",
+                                                           "claimed"};
 
 // A query for the attempts that need a decision. `cause` is conflict, left_running, unclear,
 // unsent, abandoned or silent, and `check_at` the time until which the external system may act.
@@ -20,7 +21,7 @@ std::string undecided_attempts_query();
 inline constexpr const char* unpermitted_cause = "unpermitted";
 
 struct AttemptFilter {
-  Parameter standing = {};
+  Parameter state = {};  // one of open_states, or a standing
   Parameter action = {};
   Parameter cause = {};  // selects from the attempts that ql3 doctor reports, open or not
   std::size_t offset = 0;
@@ -37,6 +38,7 @@ std::vector<Attempt> list_attempts(Connection& connection, const AttemptFilter& 
 // The attempts with this UUID or request uid, and the open ones of this item.
 AttemptPage search_attempts(Connection& connection, const std::string& search,
                             const AttemptFilter& filter);
+// By plain_state().
 std::map<std::string, std::int64_t> count_open_attempts(Connection& connection);
 
 }  // namespace ql3::cli::oncall

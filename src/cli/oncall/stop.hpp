@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/oncall/job_store.hpp"
+#include "cli/oncall/fate.hpp"
 #include "cli/oncall/source_session.hpp"
 #include "client/duration.hpp"
 
@@ -18,13 +18,11 @@ inline constexpr Milliseconds stop_grace_max = std::chrono::hours(1);
 
 struct StopReply {
   std::string result;
-  std::string worker = {};                   // its tag, host and process ID
-  std::vector<std::string> other_jobs = {};  // the first 100
+  std::string worker = {};  // its tag, host and process ID
+  std::string incarnation = {};
+  std::vector<std::string> other_jobs = {};  // the first 100 in the job's own queue
   std::int64_t other_count = 0;
-  bool others_fail = false;          // --on-death fail, or a table without --requeue
-  bool others_lose_attempt = false;  // ql3 does not know how the table counts attempts
-  bool doubts_clean_exit = false;    // a table whose workers were not seen to finish a job yet
-  bool is_stoppable = true;          // its wrapper takes requests
+  bool is_stoppable = true;  // its wrapper takes requests
   // After a check: the workers that a requeue without this stop would fence, and so stop too.
   std::vector<StopReply> fenced = {};
 };
@@ -55,10 +53,6 @@ class WorkerStop {
 // What a result means, for any but "eligible" and "requeued".
 std::string stop_result_text(const std::string& result);
 // What the stop does to the job that it names, in a sentence or two.
-std::string stopped_job_text(const StopReply& reply);
-// What the stop does to the worker's other jobs, as a sentence.
-std::string other_jobs_text(const StopReply& reply);
-// What a requeue does to the workers that may still run this job, with one paragraph for each.
-std::vector<std::string> fence_notices(JobStore& store, const Job& job);
+std::string stopped_job_text(const Prediction& prediction);
 
 }  // namespace ql3::cli::oncall

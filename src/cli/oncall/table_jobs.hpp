@@ -26,9 +26,13 @@ std::optional<DelayedJob> find_delayed_job(QueueFacts* facts, const std::string&
 
 // A clause for a command that cannot change the job yet.
 std::string rejection_text(const DelayedJob& job);
+// The same for a park, if the store cannot park delayed jobs.
+std::string park_rejection_text(const std::string& id, const std::string& rejection);
 // The job's state in a few sentences.
 std::string summary_of(const DelayedJob& job, bool is_parked);
 bool is_parked(JobStore& store, const DelayedJob& job);
+std::vector<Suggestion> delay_suggestions(const JobStore& store, const std::string& id,
+                                          bool is_parked);
 
 struct RetakenJob {
   std::string id;

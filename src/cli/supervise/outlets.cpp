@@ -20,13 +20,12 @@ void leave_behind(const char* what, int code) {
 }
 
 Outlets::Outlets(const SuperviseOptions& options, Clock::Length delivery_timeout) {
-  const findings::ExaminerOptions examining = examiner_options_of(options);
   if (!options.metrics.empty())
-    metrics_.emplace(options.metrics, options.dsns, options.queue_dsns, examining);
+    metrics_.emplace(options.metrics, options.dsns, options.queue_dsns, examining(options));
   if (!options.notify.empty() && !options.once && !options.until_converged && !options.dry_run) {
     notifier_.emplace(notify::NotifyOptions{options.notify, options.owner.value_or(default_owner()),
                                             options.dsns, options.queue_dsns, options.kinds,
-                                            examining, options.recheck});
+                                            examining(options), options.recheck});
   }
   if (!options.on_recovery.empty()) {
     deliverer_.emplace(notify::Receiver(options.on_recovery, options.probe_ca),
@@ -35,12 +34,26 @@ Outlets::Outlets(const SuperviseOptions& options, Clock::Length delivery_timeout
   }
 }
 
+findings::ExaminerOptions Outlets::examining(const SuperviseOptions& options) const {
+  findings::ExaminerOptions examining = examiner_options_of(options);
+  examining.closed_attempts = closed_attempts_;
+  return examining;
+}
+
+void Outlets::count(int cell, const PassReport& report, const Presumptions& presumed) {
+  for (const TargetReport& each : report.targets) {
+    if (each.kind == "dispatch" && each.end == TargetEnd::concluded && each.verdict == "unknown")
+      closed_attempts_->add(each.id);
+  }
+  if (metrics_) metrics_->count(cell, report, presumed);
+}
+
 void Outlets::add_extension(const SuperviseOptions& options) {
   if (notifier_) notifier_->add_extension();
   if (!metrics_) return;
   if (!metrics_->stop())
     leave_behind("exiting while a read for the metrics is still in progress", unreachable);
-  metrics_.emplace(options.metrics, options.dsns, options.queue_dsns, examiner_options_of(options));
+  metrics_.emplace(options.metrics, options.dsns, options.queue_dsns, examining(options));
 }
 
 void Outlets::stop(int code) {

@@ -18,9 +18,7 @@ class Outlets {
   // Starts those that the options ask for. Throws std::invalid_argument.
   Outlets(const SuperviseOptions& options, Clock::Length delivery_timeout);
 
-  void count(int cell, const PassReport& report, const Presumptions& presumed) {
-    if (metrics_) metrics_->count(cell, report, presumed);
-  }
+  void count(int cell, const PassReport& report, const Presumptions& presumed);
   // For a reporter that has started without the extension. `options` now has it in `dsns`.
   void add_extension(const SuperviseOptions& options);
   // Tries the events that are due, for a run that ends by itself.
@@ -31,6 +29,10 @@ class Outlets {
   void stop(int code);
 
  private:
+  findings::ExaminerOptions examining(const SuperviseOptions& options) const;
+
+  const std::shared_ptr<findings::ClosedAttempts> closed_attempts_ =
+      std::make_shared<findings::ClosedAttempts>();
   std::optional<Metrics> metrics_;
   std::optional<notify::Notifier> notifier_;
   std::optional<notify::Deliverer> deliverer_;

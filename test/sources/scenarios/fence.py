@@ -216,7 +216,7 @@ def forced_worker_is_stopped(site):
     refusal = site.ql3("requeue", site.kind, site.ids["job"], "--reason", "it hangs", "--yes", codes=(1,))
     site.ok("--stop-worker" in refusal and "--force" not in refusal, "the advice for a live worker is to stop it", refusal)
     plan = force(site, "--dry-run")
-    site.ok("will be stopped" in plan and {site.ids[job] for job in others} <= set(plan.partition("Other jobs:")[2].split()),
+    site.ok("will be stopped" in plan and {f"{site.ids[job]}:" for job in others} <= set(plan.partition("other job")[2].split()),
             "the confirmation announces the stop, and lists the other jobs", plan)
     force(site)
     site.same(site.state("job"), "waiting", "the job is requeued at once")

@@ -195,7 +195,7 @@ def static_file_alone(site):
     counts = screens["status"]["jobs"][0]
     site.same([counts["alive"], counts["dead"], counts["unchecked"], counts["supervised"]], [1, 1, 0, True], "status counts the jobs")
     site.same([each["state"] for each in screens["workers"]["workers"]], ["dead", "alive"], "workers lists their workers")
-    site.same(findings(site)["paused"]["text"].endswith("it's slow"), True, "doctor reports the pause")
+    site.has(findings(site)["paused"]["text"], "it's slow (by app at", "doctor reports the pause")
     site.same(site.json("resume", "--all", "--reason", "it is over")["result"], "resumed", "a resume needs none either")
     site.await_state("lost", "waiting")
     site.same([(each["action"], each["actor"]) for action in ("pause", "resume") for each in site.audit(action)],

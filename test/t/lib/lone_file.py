@@ -78,15 +78,27 @@ class LoneFile(Watched):
         process = self.start("web", "--listen", "127.0.0.1:0", "--allow-actions")
         return until(lambda: re.search(r"http://\S+token=\w{64}", process.output()), "the login link")[0]
 
-    def work(self, job):
-        """A real wrapper, whose worker takes the job and hangs."""
+    def work(self, job, first=""):
+        """A real wrapper, whose worker runs the statements `first`, takes the job and hangs."""
         self.db.rows("INSERT INTO tasks VALUES (%s, 'queued')", job)
         script = '(echo "$0"; sleep 3600) | psql -X "$DATABASE_URL"'
         wrapper = self.start("run", "--presume-dead", "10min", "--trust-pooler", "--", "sh", "-c", script,
-                             f"UPDATE tasks SET status = 'running' WHERE id = '{job}';")
+                             f"{first}UPDATE tasks SET status = 'running' WHERE id = '{job}';")
         until(lambda: self.status(job) == "running" and self.db.value(f"SELECT stoppable FROM {OWN}_incarnations WHERE pid = %s", wrapper.pid),
               "the worker")
         return wrapper
+
+    def finish_jobs(self, *tables):
+        """Lets a worker finish a job of each table, after which ql3 trusts a clean exit."""
+        self.db.rows(";".join(f"INSERT INTO {table} VALUES ('quick', 'queued')" for table in tables))
+        self.ql3("run", "--presume-dead", "10min", "--trust-pooler", "--", "psql", "-X", self.url,
+                 *(f"-cUPDATE {table} SET status = '{status}' WHERE id = 'quick'" for table in tables for status in ("running", "done")))
+
+    def delay(self, job):
+        """Adds a job that is in a long crash delay."""
+        worker = TaggedWorker(self, job)
+        self.db.rows(f"UPDATE {OWN}_attempts SET deaths = 9 WHERE id = %s", job)
+        worker.die()
 
     def status(self, job):
         return self.db.value("SELECT status FROM tasks WHERE id = %s", job)

@@ -21,6 +21,9 @@ class ExtensionStore final : public oncall::JobStore {
   void set_parked(std::span<oncall::Target> targets, bool is_parked,
                   const std::string& reason) override;
   bool set_paused(bool is_paused, const std::string& reason) override;
+  std::optional<oncall::Hold> hold_of(const std::string& id) override;
+  bool end_hold(const std::string& id, const std::string& token,
+                const std::string& reason) override;
   void requeue(std::span<oncall::Requeue> items, const std::string& reason, bool force) override;
   Connection* stopping_extension() override;
 

@@ -35,6 +35,10 @@ std::string waking_of_wrappers(const watch::SourceName& source, bool is_held) {
   return fmt::format("UPDATE {} SET due_at = now() WHERE is_open;", source.recovery);
 }
 
+std::string hold_condition(const Parameter& token) {
+  return token ? "token::text = " + presets::sql_literal(*token) : "true";
+}
+
 }  // namespace
 
 std::vector<oncall::Row> SharedStore::change(const watch::Scope& scope, const char* script,
@@ -48,15 +52,33 @@ std::vector<oncall::Row> SharedStore::change(const watch::Scope& scope, const ch
                   oncall::change_limit));
 }
 
-bool SharedStore::set_paused(bool is_paused, const std::string& reason) {
+bool SharedStore::change_pause(bool is_paused, const std::string& reason, const Parameter& token) {
   return !change(watch::Scope::shared(name_), set_paused_script, reason,
                  {{"is_paused", fmt::to_string(is_paused)},
+                  {"is_shown_hold", hold_condition(token)},
                   {"wake_wrappers", waking_of_wrappers(name_, is_paused)}})
               .empty();
 }
 
+bool SharedStore::set_paused(bool is_paused, const std::string& reason) {
+  return change_pause(is_paused, reason, {});
+}
+
 void SharedStore::set_parked(std::span<oncall::Target> targets, bool is_parked,
                              const std::string& reason) {
+  change_parks(targets, is_parked, reason, {});
+}
+
+bool SharedStore::end_hold(const std::string& id, const std::string& token,
+                           const std::string& reason) {
+  if (id.empty()) return change_pause(false, reason, token);
+  oncall::Target target{id};
+  change_parks({&target, 1}, false, reason, token);
+  return target.result == "released";
+}
+
+void SharedStore::change_parks(std::span<oncall::Target> targets, bool is_parked,
+                               const std::string& reason, const Parameter& token) {
   const auto delayed = is_parked ? parkable_delayed_jobs() : std::vector<std::string>();
   std::vector<std::string> ids;
   for (const oncall::Target& each : targets) {
@@ -77,6 +99,7 @@ void SharedStore::set_parked(std::span<oncall::Target> targets, bool is_parked,
   const std::vector<oncall::Row> changed = change(
       is_parked ? watch::Scope(source()) : watch::Scope::shared(name_), set_parked_script, reason,
       {{"to_park", to_park},
+       {"is_shown_hold", hold_condition(token)},
        {"to_release", is_parked ? "'{}'" : watch::array_literal(ids)},
        {"wake_wrappers", waking_of_wrappers(name_, is_parked)}});
   for (oncall::Target& each : targets) {

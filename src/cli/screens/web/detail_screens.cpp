@@ -31,7 +31,10 @@ constexpr const char* timeline_events = R"sql(
           coalesce(note, evidence ->> 'summary'::text) AS note, evidence::text, times
      FROM @history@ WHERE kind = @kind@ AND id = @id@ LIMIT {})
   UNION ALL
-  SELECT at, actor, 'Operator action: ' || action, reason, NULL, 1
+  SELECT at, actor,
+         CASE WHEN action = 'override' THEN 'The operator recorded: ' || (after ->> 'state'::text)
+              ELSE 'Operator action: ' || action END,
+         reason, NULL, 1
     FROM @audit@ WHERE kind = @kind@ AND id = @id@)sql";
 
 bool is_same_check(const oncall::Row& one, const oncall::Row& other) {
@@ -80,6 +83,22 @@ void add_detail_sections(Values& values, const Visit& visit, const std::string& 
   values.emplace("events", read_timeline(visit.stores.of(kind), id));
 }
 
+void add_job_notes(oncall::JobStore& store, const oncall::Job& job, Values& values) {
+  if (!own_record_text(job).empty()) values.emplace("own_record", own_record_text(job));
+  if (!job.wrapper_host.empty()) values.emplace("wrapper_host", job.wrapper_host);
+  if (job.state != "alive" && !job.advice.empty() && !job.reason.ends_with(job.advice))
+    values.emplace("advice", with_database_in_use(job.advice));
+  if (const std::string warning = oncall::requeue_warning(store, job); !warning.empty())
+    values.emplace("warning", warning);
+}
+
+// The time of a caller's report is not stored. One that has refuted the operator came last.
+void add_callers_report(const oncall::Attempt& attempt, Values& values) {
+  if (attempt.caller_outcome.empty()) return;
+  values.emplace(attempt.refuted_outcome.empty() ? "report" : "late_report",
+                 "The caller reported: " + attempt.caller_outcome);
+}
+
 }  // namespace
 
 void mirror_jobs(const Visit& visit, const std::string& kind, const std::vector<std::string>& ids) {
@@ -95,23 +114,21 @@ Page job_screen(const Visit& visit) {
   const std::string kind = visit.fields.require("kind");
   const std::string id = visit.fields.require("id");
   mirror_jobs(visit, kind, {id});
-  const std::optional<oncall::Job> job = visit.stores.of(kind).find(id);
-  Values values = job ? values_of(*job) : values_of_unlisted(visit.stores.of(kind), id);
-  if (job && !own_record_text(*job).empty()) values.emplace("own_record", own_record_text(*job));
-  if (job && !job->wrapper_host.empty()) values.emplace("wrapper_host", job->wrapper_host);
-  if (job && job->state != "alive" && !job->advice.empty() && !job->reason.ends_with(job->advice))
-    values.emplace("advice", with_database_in_use(job->advice));
-  if (const auto delayed =
-          job ? std::nullopt : oncall::find_delayed_job(oncall::queue_facts(), kind, id)) {
-    values.insert_or_assign("summary",
-                            summary_of(*delayed, is_parked(visit.stores.of(kind), *delayed)));
-  } else if (const auto loop = oncall::read_crash_loop(visit.stores.of(kind), id, job)) {
+  oncall::JobStore& store = visit.stores.of(kind);
+  const std::optional<oncall::Job> job = find_job(store, id);
+  Values values = job ? values_of(*job) : values_of_unlisted(store, id);
+  if (job && is_delayed(*job)) {
+    add_detail_sections(values, visit, kind, id,
+                        oncall::delay_suggestions(store, id, job->state == "parked"));
+    return {"job", "Job " + id, std::move(values)};
+  }
+  if (job) add_job_notes(store, *job, values);
+  if (const auto loop = oncall::read_crash_loop(store, id, job)) {
     values.emplace("crash_loop", summary_of(*loop, job));
     if (!job) values.erase("summary");
   }
-  add_detail_sections(
-      values, visit, kind, id,
-      job ? visit.stores.of(kind).suggest(*job) : oncall::start_suggestions(kind, id));
+  add_detail_sections(values, visit, kind, id,
+                      job ? store.suggest(*job) : oncall::start_suggestions(kind, id));
   return {"job", "Job " + id, std::move(values)};
 }
 
@@ -126,6 +143,7 @@ Page dispatch_screen(const Visit& visit) {
     Values values = values_of(attempt);
     const ValueList buttons = attempt_buttons(attempt);
     values.insert({{"buttons", buttons}, {"has_buttons", !buttons.empty()}});
+    add_callers_report(attempt, values);
     add_detail_sections(values, visit, "dispatch", attempt.uuid, suggestions_for(attempt));
     return {"dispatch", "Dispatch " + attempt.request, std::move(values)};
   }

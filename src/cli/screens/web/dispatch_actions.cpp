@@ -162,9 +162,12 @@ Page confirm_dispatch_action(const Visit& visit) {
   }
   const oncall::Attempt attempt = named_attempt(visit);
   if (!is_still_offered(visit, attempt)) return dispatch_result(values_of(attempt), false, "stale");
+  std::string consequence = action->consequence;
+  if ((name == "failed" || name == "not_sent") && attempt.caller_may_act())
+    consequence = fmt::format("{} {}", oncall::ended_caller_step, consequence);
   return {"confirm",
           action->title,
-          {{"consequence", action->consequence}, {"items", ValueList{values_of(attempt)}}}};
+          {{"consequence", consequence}, {"items", ValueList{values_of(attempt)}}}};
 }
 
 Page perform_dispatch_action(const Visit& visit) {

@@ -19,6 +19,8 @@ std::string problem_link(const findings::Finding& problem) {
     return link_to("/dispatches", {{"action", problem.attempts.action.value_or("")},
                                    {"cause", problem.attempts.cause.value_or("")}});
   }
+  if (problem.count > 1 && problem.check == "delayed")
+    return link_to("/jobs", {{"kind", problem.kind}, {"state", delayed_state}});
   if (problem.count == 1 || problem.state.empty()) return job_link(problem.kind, problem.id);
   const std::string search(problem.host.empty() ? cut_text(problem.text, 255) : "");
   return link_to(
@@ -34,7 +36,8 @@ Values problem_values(findings::Finding problem, const std::string& dsn) {
     if (problem.attempts.cause == "left_running")
       problem.fix = "wait until the program has ended; then " + problem.fix;
   }
-  std::string state = problem.status_name();
+  std::string state =
+      oncall::plain_state(problem.status_name(), problem.attempts.cause == "abandoned");
   std::ranges::replace(state, '_', ' ');
   return {{"title", problem.heading()},
           {"state", state},
@@ -136,6 +139,9 @@ void add_latest_recoveries(stores::JobStores& stores, Values& values) {
                              {"reason", each.brief_cause},
                              {"when", oncall::ago(each.age)}});
   }
+  const bool sees_history = std::ranges::all_of(stores.all(), &oncall::JobStore::can_read_logs);
+  values.emplace("no_requeues",
+                 sees_history ? "None in recent history." : "This login cannot read the history.");
   values.insert(
       {{"requeues", requeues}, {"failures", failures}, {"has_failures", !failures.empty()}});
 }
@@ -150,7 +156,7 @@ Page overview_screen(const Visit& visit) {
   ValueList problems;
   ValueList others;
   const std::vector<std::string> unread = report.unread_kinds();
-  bool is_clear = unread.empty() && (!overview.kinds.empty() || overview.sees_dispatches);
+  const bool sees_nothing = overview.kinds.empty() && !overview.sees_dispatches;
   std::vector<findings::Finding> all =
       findings::condensed(findings::with_workers_grouped(report.findings));
   std::ranges::stable_sort(all, std::ranges::greater(), [](const findings::Finding& each) {
@@ -163,16 +169,18 @@ Page overview_screen(const Visit& visit) {
     }
     // The page has its own count of waiting jobs, and a database may serve only dispatches.
     if (each.check == "no_queue" || (each.check == "waiting" && each.fix.empty())) continue;
-    is_clear &= !each.needs_attention() &&
-                (each.severity != findings::Severity::fail || each.check == "unreadable");
-    if (each.check == "halted") continue;  // The page lists the halts.
-    const bool is_urgent = each.needs_attention() || std::ranges::count(unread, each.kind) > 0;
+    // The finding on dispatches names the profile that such a login lacks.
+    if (sees_nothing && each.check == "unreadable" && each.kind.empty() && each.is_advisory)
+      continue;
+    if (each.check == "halted" && !overview.halts.empty()) continue;  // The page lists those.
+    const bool is_urgent = each.needs_attention() || std::ranges::count(unread, each.kind) > 0 ||
+                           (each.kind == "dispatch" && !overview.sees_dispatches);
     ValueList& list = each.id.empty() ? banners : problems;
     (is_urgent ? list : others).emplace_back(problem_values(each, visit.dsn));
   }
   Values values = {{"banners", banners},
                    {"problems", problems},
-                   {"clear", is_clear},
+                   {"clear", report.is_all_clear()},
                    {"findings", others},
                    {"assumptions", findings::assumptions_text(report.findings)},
                    {"has_findings", !others.empty()},

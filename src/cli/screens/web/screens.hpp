@@ -31,6 +31,12 @@ Page search_screen(const Visit& visit);
 // An action takes two POST requests: the first only asks for a reason.
 Page confirm_action(const Visit& visit);
 Page perform_action(const Visit& visit);
+Page confirm_job_action(const Visit& visit);
+Page perform_job_action(const Visit& visit);
+Page confirm_pause_action(const Visit& visit);
+Page perform_pause_action(const Visit& visit);
+// A sentence, or an empty string if the grace period is valid.
+std::string grace_fault(const Fields& fields);
 Page confirm_stop(const Visit& visit);
 Page perform_stop(const Visit& visit);
 bool is_dispatch_action(const std::string& name);

@@ -33,7 +33,7 @@ class Search {
     if (visit_.stores.control() != nullptr && oncall::sees_dispatches(visit_.connection)) {
       for (const std::string& term : terms) find_attempts(term);
     } else if (visit_.stores.control() != nullptr && !watch::is_routed()) {
-      notes_.insert("This login cannot see the dispatches, so they were not searched.");
+      find_own_attempts(terms);
     }
     return !matched_.empty();
   }
@@ -73,7 +73,7 @@ class Search {
     try {
       mirror_jobs(visit_, kind, ids);
       for (const std::string& id : ids) {
-        if (const auto job = store.find(id)) {
+        if (const auto job = find_job(store, id)) {
           add(id, values_of(*job));
         } else if (is_remembered(store, id)) {
           add(id, values_of_unlisted(store, id));
@@ -95,6 +95,20 @@ class Search {
       notes_.insert(fmt::format("The Dispatches screen finds the other attempts of {}.", term));
     }
     for (const oncall::Attempt& attempt : found.attempts) add(term, values_of(attempt));
+  }
+
+  // The runtime profile finds the attempts that its role may read, as ql3 explain does.
+  void find_own_attempts(const std::vector<std::string>& terms) {
+    try {
+      for (const std::string& term : terms) {
+        for (const oncall::Attempt& attempt : oncall::find_attempts(visit_.connection, term))
+          add(term, values_of(attempt));
+      }
+      notes_.insert("This login finds a dispatch only by its request or its UUID.");
+    } catch (const StoreError& error) {
+      if (error.code() != StoreCode::denied) throw;
+      notes_.insert("This login cannot see the dispatches, so they were not searched.");
+    }
   }
 
   const Visit& visit_;

@@ -41,6 +41,14 @@ bool may_operate(stores::JobStores& stores) {
   return !stores.shared().empty() || oncall::fetch(*stores.control(), statement).at(0).flag(0);
 }
 
+// Null if there is none. The option comes last, because it would not help against the others.
+const char* obstacle_to_actions(const SiteOptions& options, bool is_operator, bool is_read_only) {
+  if (is_read_only) return "this server is a standby, or accepts no writes";
+  if (options.allow_actions) return is_operator ? nullptr : "actions need the operator profile";
+  return is_operator ? "to make changes, restart ql3 web with --allow-actions"
+                     : "actions need the operator profile, and ql3 web --allow-actions";
+}
+
 const WebRoute& find_web_route(const Request& request) {
   for (const WebRoute& route : web_routes) {
     if (request.path != route.path) continue;
@@ -108,7 +116,9 @@ std::vector<std::string> Site::failed_checks(Connection& connection) {
   if (now < checks_expire_ && !discards_caches()) return {};
   std::vector<std::string> failed;
   for (const ReadyCheck& check : ask_ready(connection, ReadyExtent::errors)) {
-    if (!check.forbids(watch::is_routed() ? "recovery" : "")) continue;
+    // A halt has a finding of its own.
+    if (!check.forbids(watch::is_routed() ? "recovery" : "") || check.name == "dispatch_halt")
+      continue;
     const char* const server = watch::is_routed() ? "private server of ql3 watch: " : "";
     failed.push_back(check.name + ": " + server + check.detail);
   }
@@ -135,7 +145,9 @@ Page Site::open_screen(const Request& request) {
                                         {"place", place_in_use()},
                                         {"read_at", session[2]}});
   page.values.emplace("standby", session.flag(5));
-  const bool can_act = options_.allow_actions && is_operator && !is_read_only;
+  const char* const obstacle = obstacle_to_actions(options_, is_operator, is_read_only);
+  const bool can_act = obstacle == nullptr;
+  if (!can_act) page.values.emplace("read_only", obstacle);
   const bool shows_dispatches = page.name == "overview" || page.name.starts_with("dispatch");
   page.values.emplace("can_act", can_act);
   page.values.emplace("can_dispatch", can_act && shows_dispatches && stores.control() != nullptr &&
@@ -146,6 +158,7 @@ Page Site::open_screen(const Request& request) {
   if (request.path == "/" && stores.control() != nullptr) {
     const std::vector<std::string> checks = failed_checks(connection);
     page.values.emplace("failed_checks", ValueList(checks.begin(), checks.end()));
+    if (!checks.empty()) page.values.erase("clear");
   }
   return page;
 }
@@ -163,6 +176,7 @@ Page Site::act_once(const Request& request, const std::string& form) {
   const std::lock_guard lock(results_mutex_);
   if (const auto earlier = results_.find(form); earlier != results_.end()) return earlier->second;
   Page page = screen_or_error(request);
+  if (page.name == "confirm") return page;  // It asks for a correction, and has applied nothing.
   results_.emplace(form, page)
       .first->second.values.emplace(
           "repeated",

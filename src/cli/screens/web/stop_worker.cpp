@@ -10,9 +10,9 @@ namespace ql3::cli::web {
 namespace {
 
 oncall::Job job_to_stop(const Fields& fields) {
-  const std::vector<std::string> selected = fields.all("job");
+  const std::vector<oncall::Job> selected = selected_jobs(fields);
   if (selected.size() != 1) throw HttpError(400, "Select exactly one job to stop its worker.");
-  return parse_selection(fields.require("kind"), selected.front());
+  return selected.front();
 }
 
 // Under ql3 watch, a healthy job can leave the mirror at any pull, unless a request names it.
@@ -20,8 +20,9 @@ Values present_state(const Visit& visit, const oncall::Job& shown) {
   if (!watch::WatcherRequest(visit.connection, shown.kind, {shown.id}).wait()) {
     throw HttpError(504, "ql3 watch could not look up this job in the queue.");
   }
-  const auto job = visit.stores.of(shown.kind).find(shown.id);
-  return job ? values_of(*job) : values_of_unlisted(shown.kind, shown.id);
+  oncall::JobStore& store = visit.stores.of(shown.kind);
+  const auto job = find_job(store, shown.id);
+  return job ? values_of(*job) : values_of_unlisted(store, shown.id);
 }
 
 Page stop_rejected(Values item, const std::string& result) {
@@ -29,44 +30,51 @@ Page stop_rejected(Values item, const std::string& result) {
   return {"results", "Nothing was changed", {{"items", ValueList{item}}}, 409};
 }
 
-Milliseconds requested_grace(const Fields& fields) {
-  const std::string text = fields.find("grace").value_or(to_text(oncall::default_stop_grace));
-  const std::string fault = duration_fault(text, Milliseconds(0), oncall::stop_grace_max);
-  if (!fault.empty()) throw HttpError(400, "The grace period is invalid: " + fault + ".");
-  return parse_duration(text).value();
+std::string typed_grace(const Fields& fields) {
+  return fields.find("grace").value_or(to_text(oncall::default_stop_grace));
+}
+
+oncall::Prediction fate_after_stop(const Visit& visit, const oncall::Job& job) {
+  return oncall::predict_fates(visit.stores.of(job.kind), {&job.id, 1}, oncall::Ending::stopped)
+      .front();
 }
 
 }  // namespace
 
+std::string grace_fault(const Fields& fields) {
+  const std::string fault =
+      duration_fault(typed_grace(fields), Milliseconds(0), oncall::stop_grace_max);
+  return fault.empty() ? "" : "The grace period is invalid: " + fault + ".";
+}
+
 Page confirm_stop(const Visit& visit) {
   const oncall::Job shown = job_to_stop(visit.fields);
-  const Values item = present_state(visit, shown);
-  const oncall::StopReply plan = oncall::WorkerStop(visit.stores.of(shown.kind), shown).check();
+  Values item = present_state(visit, shown);
+  if (is_delayed(shown)) return stop_rejected(item, "dead");
+  oncall::JobStore& store = visit.stores.of(shown.kind);
+  const oncall::StopReply plan = oncall::WorkerStop(store, shown).check();
   if (plan.result != "eligible") return stop_rejected(item, plan.result);
 
-  ValueList others;
-  for (const std::string& id : plan.other_jobs) {
-    others.emplace_back(Values{{"link", job_link(shown.kind, id)}, {"id", id}});
-  }
-  Values stop = {{"stopped_worker", plan.worker},
-                 {"effect", oncall::other_jobs_text(plan)},
-                 {"others", others},
-                 {"grace", to_text(oncall::default_stop_grace)}};
-  if (const auto unlisted = plan.other_count - std::ssize(plan.other_jobs); unlisted > 0) {
-    stop.emplace("more", std::to_string(unlisted));
-  }
-  return {"confirm",
-          "Stop worker",
-          {{"consequence", "The worker gets SIGTERM, and is killed after the grace period. " +
-                               oncall::stopped_job_text(plan)},
-           {"items", ValueList{item}},
-           {"stop", stop}}};
+  const oncall::Prediction fate = fate_after_stop(visit, shown);
+  add_fate(fate, oncall::stopped_job_text(fate), item);
+  const stores::Bystanders others =
+      stores::find_bystanders(visit.connection, store, plan, {&shown.id, 1});
+  return {
+      "confirm",
+      "Stop worker",
+      {{"consequence",
+        fmt::format("Worker {} gets SIGTERM, and is killed after the grace period.", plan.worker)},
+       {"items", ValueList{item}},
+       {"workers", ValueList{values_of(others.heading(), others)}},
+       {"grace", typed_grace(visit.fields)}}};
 }
 
 Page perform_stop(const Visit& visit) {
   const oncall::Job shown = job_to_stop(visit.fields);
-  const Milliseconds grace = requested_grace(visit.fields);
+  const Milliseconds grace = parse_duration(typed_grace(visit.fields)).value();
   Values item = present_state(visit, shown);
+  // After the request, the job may have met its fate already.
+  const oncall::Prediction fate = fate_after_stop(visit, shown);
   const oncall::StopReply reply = oncall::WorkerStop(visit.stores.of(shown.kind), shown)
                                       .request(visit.fields.require("reason"), grace);
   if (reply.result != "requested") return stop_rejected(item, reply.result);
@@ -75,7 +83,7 @@ Page perform_stop(const Visit& visit) {
   item.insert_or_assign(
       "summary", fmt::format("The worker gets SIGTERM after its next renewal, unless this attempt "
                              "has ended by then, and is killed {} later. {}",
-                             to_text(grace), oncall::stopped_job_text(reply)));
+                             to_text(grace), oncall::stopped_job_text(fate)));
   return {"results", "Stop requested", {{"items", ValueList{item}}}};
 }
 

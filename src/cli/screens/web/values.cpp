@@ -14,28 +14,30 @@ Values values_of(const oncall::Job& job) {
   return {{"link", job_link(job.kind, job.id)},
           {"name", job.kind + " " + name_of(job)},
           {"state", job.state},
-          {"summary", with_database_in_use(summary_of(job))},
+          {"summary", with_database_in_use(is_delayed(job) ? job.advice : summary_of(job))},
+          {"delayed", is_delayed(job)},
+          {"parked", job.state == "parked"},
+          {"running", !is_delayed(job)},
           {"kind", job.kind},
           {"id", job.id},
           {"listed", true},
           {"type", job.type.empty() ? false : Value(job.type)},
-          {"age", age_text(job)},
+          {"age", is_delayed(job) ? "" : age_text(job)},
           {"worker", job.worker.text()},
-          {"brief_worker", job.worker.brief()},
+          {"brief_worker", is_delayed(job) ? "its worker has died" : job.worker.brief()},
           {"reason", with_database_in_use(job.reason)},
           {"run", job.run_id},
           {"checked", oncall::ago(job.check_age)},
           {"is_mirrored", !job.attempt.empty()},
-          {"selection", job.attempt + ":" + percent_encode(job.id)}};
+          {"selection", selection_of(job)},
+          {"selection_with_kind", selection_with_kind(job)}};
 }
 
 Values values_of_unlisted(const std::string& kind, const std::string& id) {
-  return {
-      {"link", job_link(kind, id)},
-      {"name", kind + " " + id},
-      {"state", "not listed"},
-      {"summary", "Job " + id + " is not listed by its source, so there is nothing to recover."},
-      {"kind", kind}};
+  return {{"link", job_link(kind, id)},
+          {"name", kind + " " + id},
+          {"state", "not listed"},
+          {"kind", kind}};
 }
 
 Values values_of_unlisted(oncall::JobStore& store, const std::string& id) {
@@ -48,7 +50,8 @@ Values values_of(const oncall::Attempt& attempt) {
   const auto or_none = [](const std::string& text) { return text.empty() ? "none" : text; };
   return {{"link", link_to("/dispatch", {{"attempt", attempt.uuid}})},
           {"name", attempt.request + " / " + attempt.item},
-          {"state", attempt.standing},
+          {"state", oncall::plain_state(attempt.standing, attempt.is_unpermitted)},
+          {"standing", attempt.standing},
           {"summary", summary_of(attempt)},
           {"attempt", attempt.uuid},
           {"action", attempt.action},
@@ -57,7 +60,7 @@ Values values_of(const oncall::Attempt& attempt) {
           {"began", oncall::ago(attempt.age)},
           {"caller_outcome", or_none(attempt.caller_outcome)},
           {"probe_outcome", or_none(attempt.probe_outcome)},
-          {"operator_outcome", or_none(attempt.operator_outcome)},
+          {"operator_outcome", or_none(operator_outcome_text(attempt))},
           {"detail", or_none(attempt.detail)}};
 }
 
@@ -74,12 +77,21 @@ ValueList values_of(const std::vector<oncall::Halt>& halts, const std::string& d
   return list;
 }
 
-oncall::Job parse_selection(const std::string& kind, const std::string& selection) {
-  const std::size_t colon = selection.find(':');
-  if (colon == std::string::npos) throw HttpError(400, "A selected job has no attempt.");
-  return {.kind = kind,
-          .id = percent_decode(selection.substr(colon + 1)),
-          .attempt = selection.substr(0, colon)};
+void add_fate(const oncall::Prediction& prediction, const std::string& sentence, Values& item) {
+  item.insert({{"fate", sentence}, {"fate_name", std::string(name_of(prediction.fate))}});
+}
+
+Values values_of(const std::string& heading, const stores::Bystanders& bystanders) {
+  ValueList others;
+  for (const oncall::Prediction& job : bystanders.jobs) {
+    Values item = {{"link", job_link(job.kind, job.id)}, {"name", job.kind + " " + job.id}};
+    add_fate(job, job.text + ".", item);
+    others.emplace_back(item);
+  }
+  return {{"heading", heading},
+          {"others", others},
+          {"more", bystanders.unlisted > 0 ? Value(std::to_string(bystanders.unlisted)) : false},
+          {"gaps", ValueList(bystanders.gaps.begin(), bystanders.gaps.end())}};
 }
 
 }  // namespace ql3::cli::web

@@ -11,6 +11,7 @@ constexpr std::size_t workers_shown_max = 500;
 Values worker_values(const oncall::WorkerSummary& worker) {
   QueryFields jobs = {{"kind", worker.kind}, {"unrecorded", "1"}};
   if (worker.label.is_recorded()) jobs = {{"kind", worker.kind}, {"host", worker.label.name}};
+  jobs["worker"] = worker.label.key();
   ValueList oldest;
   for (const oncall::Job& job : worker.oldest) oldest.emplace_back(values_of(job));
   return {{"worker", worker.label.name},

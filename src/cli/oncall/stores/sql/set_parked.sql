@@ -7,7 +7,7 @@ WITH parked AS (
       ON CONFLICT (kind, id) DO UPDATE SET reason = excluded.reason, token = excluded.token
   RETURNING id, 'park' AS action, 'manual' AS state
 ), released AS (
-  DELETE FROM @home@.ql3_watch_holds WHERE kind = @kind@ AND id = ANY (@to_release@) AND id <> ''
+  DELETE FROM @home@.ql3_watch_holds WHERE kind = @kind@ AND id = ANY (@to_release@) AND id <> '' AND @is_shown_hold@
   RETURNING id, 'release' AS action, 'available' AS state)
 SELECT changed.id, @home@.ql3_watch_log(@kind@, '{}', jsonb_build_array(@event@ || jsonb_build_object(
          'action', action, 'id', changed.id,

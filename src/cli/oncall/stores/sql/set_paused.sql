@@ -6,7 +6,7 @@ WITH paused AS (
   INSERT INTO @home@.ql3_watch_holds SELECT @kind@, '', @reason@ WHERE @is_paused@
       ON CONFLICT DO NOTHING RETURNING 'pause' AS action
 ), resumed AS (
-  DELETE FROM @home@.ql3_watch_holds WHERE (kind, id) = (@kind@, '') AND NOT @is_paused@
+  DELETE FROM @home@.ql3_watch_holds WHERE (kind, id) = (@kind@, '') AND NOT @is_paused@ AND @is_shown_hold@
   RETURNING 'resume' AS action)
 SELECT @home@.ql3_watch_log(@kind@, '{}', jsonb_build_array(@event@ || jsonb_build_object(
          'action', action, 'before', jsonb_build_object('paused', NOT @is_paused@),

@@ -19,9 +19,9 @@
 <form class="card" method="post" action="./confirm">
   <input type="hidden" name="token" value="{{token}}">
   <input type="hidden" name="attempt" value="{{attempt}}">
-  <input type="hidden" name="state" value="{{state}}">
+  <input type="hidden" name="state" value="{{standing}}">
   {{#buttons}}
-  <div class="bar actions">{{purpose}}: <button class="end" name="action" value="{{value}}">{{label}}…</button></div>
+  <div class="bar actions choice">{{purpose}}: <button class="end" name="action" value="{{value}}">{{label}}…</button></div>
   {{/buttons}}
 </form>
 {{/has_buttons}}{{/can_dispatch}}

@@ -1,6 +1,6 @@
 {"halt_list", R"asset(
 {{#halts}}
-<div class="banner bar halt" role="alert">
+<div class="banner bar halt" role="alert" data-key="{{origin}}">
   <div><b>Dispatch is halted</b>: {{reason}} <small>{{origin}}, {{when}}</small>
     {{#confirmation}}<p>To confirm the server, follow the advice of this command:</p><pre>{{.}}</pre>{{/confirmation}}
   </div>

@@ -1,8 +1,9 @@
 {"job", R"asset(
 <h1>{{page_title}} <span class="badge" data-state="{{state}}">{{state}}</span></h1>
 <p class="lead">{{summary}}</p>
+{{#warning}}<p class="banner" role="alert">{{.}}</p>{{/warning}}
 {{#crash_loop}}<p class="banner" role="alert">{{.}}</p>{{/crash_loop}}
-{{#listed}}
+{{#listed}}{{^delayed}}
 <dl class="card">
   <dt>Kind</dt><dd>{{kind}}</dd>
   {{#type}}<dt>Type</dt><dd>{{type}}</dd>{{/type}}
@@ -15,13 +16,19 @@
   <dt>Checked</dt><dd>{{checked}}</dd>
   {{#advice}}<dt>Note</dt><dd>{{.}}</dd>{{/advice}}
 </dl>
-{{#can_act}}
+{{/delayed}}{{/listed}}
+{{#can_act}}{{#selection}}
 <form class="bar actions" method="post" action="./confirm">
+  <input type="hidden" name="kind" value="{{kind}}">
   <input type="hidden" name="job" value="{{selection}}">
-  {{>job_buttons}}
+  {{^delayed}}{{>job_buttons}}{{/delayed}}
+  {{#delayed}}
+  <input type="hidden" name="token" value="{{token}}">
+  {{#parked}}<button name="action" value="release">Release…</button>{{/parked}}
+  {{^parked}}<button name="action" value="park">Park…</button>{{/parked}}
+  {{/delayed}}
 </form>
-{{/can_act}}
-{{/listed}}
+{{/selection}}{{/can_act}}
 {{>timeline}}
 {{>commands}}
 )asset"},

@@ -1,8 +1,7 @@
 {"job_buttons", R"asset(
 <input type="hidden" name="token" value="{{token}}">
-<input type="hidden" name="kind" value="{{kind}}">
 <button class="primary" name="action" value="requeue">Requeue…</button>
 <button name="action" value="stop">Stop worker…</button>
-<button name="action" value="release">Check again…</button>
+<button name="action" value="release">Release…</button>
 <button name="action" value="park">Park…</button>
 )asset"},

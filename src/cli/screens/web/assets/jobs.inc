@@ -18,10 +18,10 @@
   {{#unrecorded}}<label>No recorded worker <input type="checkbox" name="unrecorded" value="1" checked></label>{{/unrecorded}}
   <button>Filter</button>
 </form>
+{{#one_worker}}<p class="muted">These are the jobs of one entry of the Workers screen. <a href="./jobs">List all jobs</a></p>{{/one_worker}}
 {{#unreadable}}<div class="banner" role="alert"><b>Cannot list the jobs of</b> {{.}}</div>{{/unreadable}}
 {{#hidden_queues}}<p class="banner" role="alert">{{.}}</p>{{/hidden_queues}}
-{{#sections}}
-<h2>{{kind}}</h2>
+{{#has_sections}}
 <form method="post" action="./confirm">
   {{#can_act}}
   <div class="bar actions">
@@ -30,6 +30,8 @@
     {{#all_selected}}<a class="end" href="{{here}}">Select none</a>{{/all_selected}}
   </div>
   {{/can_act}}
+  {{#sections}}
+  <h2>{{kind}}</h2>
   <table class="card">
     <thead><tr><th>Job</th><th>State</th><th>Worker</th><th>Age</th><th>Evidence</th></tr></thead>
     <tbody>
@@ -37,7 +39,7 @@
       <tr>
         <td>
           {{#can_act}}{{#is_mirrored}}
-          <input type="checkbox" name="job" value="{{selection}}" aria-label="Select job {{id}}"
+          <input type="checkbox" name="job" value="{{selection_with_kind}}" aria-label="Select job {{id}} of {{kind}}"
                  {{#all_selected}}checked{{/all_selected}}>
           {{/is_mirrored}}{{/can_act}}
           <a href="{{link}}">{{id}}</a> <small>{{type}}</small>
@@ -45,13 +47,14 @@
         <td><span class="badge" data-state="{{state}}">{{state}}</span></td>
         <td title="{{worker}}">{{brief_worker}}</td>
         <td>{{age}}</td>
-        <td class="muted">{{#is_mirrored}}{{reason}} <small>(checked {{checked}})</small>{{/is_mirrored}}{{^is_mirrored}}its worker was alive at the last check{{/is_mirrored}}</td>
+        <td class="muted">{{#is_mirrored}}{{reason}}{{^delayed}} <small>(checked {{checked}})</small>{{/delayed}}{{/is_mirrored}}{{^is_mirrored}}its worker was alive at the last check{{/is_mirrored}}</td>
       </tr>
       {{/jobs}}
     </tbody>
   </table>
+  {{/sections}}
 </form>
-{{/sections}}
+{{/has_sections}}
 {{^sections}}{{#has_kinds}}<p class="card muted">No listed job matches.</p>{{/has_kinds}}{{/sections}}
 {{^has_kinds}}<p class="card muted">No source that this role may see is attached.</p>{{/has_kinds}}
 {{#omitted}}

@@ -16,21 +16,24 @@
     <nav aria-label="Main">
       <b class="brand">ql3</b>
       {{#session}}<b class="database" title="Database">{{database}}</b>{{/session}}
-      <a href="./" {{#on_overview}}aria-current="page"{{/on_overview}}>Overview</a>
-      <a href="./jobs" {{#on_jobs}}aria-current="page"{{/on_jobs}}>Jobs</a>
-      <a href="./workers" {{#on_workers}}aria-current="page"{{/on_workers}}>Workers</a>
-      <a href="./dispatches" {{#on_dispatches}}aria-current="page"{{/on_dispatches}}>Dispatches</a>
+      <div class="screens">
+        <a href="./" {{#on_overview}}aria-current="page"{{/on_overview}}>Overview</a>
+        <a href="./jobs" {{#on_jobs}}aria-current="page"{{/on_jobs}}>Jobs</a>
+        <a href="./workers" {{#on_workers}}aria-current="page"{{/on_workers}}>Workers</a>
+        <a href="./dispatches" {{#on_dispatches}}aria-current="page"{{/on_dispatches}}>Dispatches</a>
+      </div>
       <form action="./search" role="search">
         <input type="search" name="q" required maxlength="3800" accesskey="s" aria-label="Search"
                placeholder="Job IDs, request, item or attempt">
       </form>
     </nav>
+    {{#read_only}}<p class="read-only"><b>Read-only</b>: {{.}}.</p>{{/read_only}}
   </header>
   <main id="main">
     {{#standby}}<p class="banner">This server is a standby. Its data may lag.</p>{{/standby}}
     {{>content}}
   </main>
-  <footer>{{#session}}{{role}} on {{database}} · read at {{read_at}} UTC{{^can_act}} · read-only{{/can_act}}{{/session}}</footer>
+  <footer>{{#session}}{{role}} on {{database}} · read at {{read_at}} UTC{{/session}}</footer>
 </body>
 </html>
 )asset"},

@@ -7,7 +7,7 @@
 </p>
 {{>halt_list}}
 {{#banners}}
-<div class="banner" role="alert"><b>{{title}}</b>: {{reason}}{{#fix}}<pre>{{fix}}</pre>{{/fix}}</div>
+<div class="banner" role="alert" data-key="{{title}}"><b>{{title}}</b>: {{reason}}{{#fix}}<pre>{{fix}}</pre>{{/fix}}</div>
 {{/banners}}
 {{#problems}}
 <a class="card item problem" href="{{link}}" data-state="{{state}}">
@@ -16,13 +16,13 @@
   <small>{{checked}}</small>
 </a>
 {{#remedy}}
-<div class="card remedy" data-state="{{state}}"><p class="muted">{{purpose}}:</p><pre>{{remedy}}</pre></div>
+<div class="card remedy" data-key="{{link}}" data-state="{{state}}"><p class="muted">{{purpose}}:</p><pre>{{remedy}}</pre></div>
 {{/remedy}}
 {{/problems}}
 
 <h2>Jobs by state</h2>
 {{#kinds}}
-<section class="card">
+<section class="card" data-key="{{kind}}">
   <div class="bar">
     <h3>{{kind}}</h3><small>{{checked}}</small>
     {{#can_act}}
@@ -64,7 +64,7 @@
 <p class="muted">If a worker died now, would its jobs come back? These are the other findings of <code>ql3 doctor</code>.</p>
 <div class="card">
   {{#findings}}
-  <div class="item finding">
+  <div class="item finding" data-key="{{title}}">
     <span class="badge" data-state="{{level}}">{{level}}</span>
     <div><b>{{title}}</b> {{reason}}{{#fix}}<p>Fix: {{fix}}</p>{{/fix}}</div>
   </div>
@@ -74,10 +74,10 @@
 {{/has_findings}}
 
 {{#has_oldest}}
-<h2>Oldest running jobs</h2>
-<div class="card">
+<h2 data-key="oldest">Oldest running jobs</h2>
+<div class="card" data-key="oldest">
   {{#oldest}}
-  <div class="item">
+  <div class="item" data-key="{{link}}">
     <a href="{{link}}">{{name}}</a>
     <p><b>{{age}}</b>, {{brief_worker}}</p>
     <span class="badge" data-state="{{state}}">{{state}}</span>
@@ -86,19 +86,19 @@
 </div>
 {{/has_oldest}}
 
-<h2>Latest requeues</h2>
-<div class="card">
+<h2 data-key="requeues">Latest requeues</h2>
+<div class="card" data-key="requeues">
   {{#requeues}}
-  <div class="item">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
+  <div class="item" data-key="{{name}}">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
     <p>{{reason}}</p><small>{{when}}</small></div>
   {{/requeues}}
-  {{^requeues}}<p class="muted">None in recent history.</p>{{/requeues}}
+  {{^requeues}}<p class="muted">{{no_requeues}}</p>{{/requeues}}
 </div>
 {{#has_failures}}
-<h2>Jobs that failed with their worker</h2>
-<div class="card">
+<h2 data-key="failures">Jobs that failed with their worker</h2>
+<div class="card" data-key="failures">
   {{#failures}}
-  <div class="item">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
+  <div class="item" data-key="{{name}}">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
     <p>{{reason}}</p><small>{{when}}</small></div>
   {{/failures}}
 </div>

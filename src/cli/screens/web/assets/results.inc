@@ -6,7 +6,7 @@
 {{#items}}
 <div class="card item">
   <a href="{{link}}">{{name}}</a>
-  <div><b>{{outcome}}</b><p>{{summary}}</p></div>
+  <div><b>{{outcome}}</b><p>{{summary}}</p>{{#hold}}<p>{{.}}</p>{{/hold}}</div>
   {{#state}}<span class="badge" data-state="{{.}}">{{.}}</span>{{/state}}
 </div>
 {{/items}}

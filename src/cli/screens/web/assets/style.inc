@@ -11,8 +11,9 @@
   }
 }
 [data-state="alive"], [data-state="ok"], [data-state="succeeded"] { --tone: var(--good); }
-[data-state="unknown"], [data-state="warn"], [data-state="overdue"] { --tone: var(--warn); }
+[data-state="unknown"], [data-state="warn"], [data-state="delayed"], [data-state="cannot_tell"] { --tone: var(--warn); }
 [data-state="dead"], [data-state="fail"], [data-state="crash loop"], [data-state="conflict"], [data-state="failed"] { --tone: var(--bad); }
+[data-state="fails"], [data-state="cancelled"], [data-state="left"], [data-state="paused"] { --tone: var(--bad); }
 [data-state="parked"] { --tone: var(--held); }
 [data-state="unchecked"] { --tone: var(--text); }
 
@@ -25,7 +26,7 @@ h2 { margin: 1.8rem 0 .6rem; font-size: 1.05rem; }
 h3, p, dd { margin: 0; font-size: inherit; }
 b { font-weight: 600; }
 a { color: var(--accent); }
-small, footer, dt, th, .muted, .lead, .item p { color: var(--muted); }
+small, footer, dt, th, .muted, .lead, .item p:not(.fate) { color: var(--muted); }
 pre, code, small, footer, th { font-size: .82rem; }
 pre { margin: .3rem 0 .8rem; padding: .6rem .8rem; border-radius: 6px; background: #8882; white-space: pre-wrap; }
 .consequence { margin: .6rem 0 1rem; padding-left: .8rem; border-left: 4px solid var(--warn); font-weight: 600; }
@@ -37,6 +38,8 @@ pre { margin: .3rem 0 .8rem; padding: .6rem .8rem; border-radius: 6px; backgroun
 header { border-bottom: 1px solid var(--line); background: var(--card); }
 header nav, main, footer { max-width: 66rem; margin: auto; padding: .7rem 1rem; }
 header nav { display: flex; flex-wrap: wrap; align-items: center; gap: .6rem 1.4rem; }
+.screens { display: flex; gap: 1.4rem; white-space: nowrap; }
+.read-only { padding: .35rem 1rem; border-top: 1px solid var(--line); background: #8882; font-size: .88rem; text-align: center; }
 header a { color: var(--muted); text-decoration: none; }
 header a[aria-current] { color: var(--text); box-shadow: 0 2px var(--accent); }
 header form { width: 19rem; margin-left: auto; }
@@ -53,9 +56,11 @@ header form { width: 19rem; margin-left: auto; }
 .banner pre { margin-bottom: 0; }
 .bar { display: flex; flex-wrap: wrap; align-items: center; gap: .6rem; }
 .actions { margin-top: 1rem; }
+.choice { flex-wrap: nowrap; }
+.choice button { flex: none; }
 .end { margin-left: auto; }
 .item { display: grid; grid-template-columns: fit-content(20rem) 1fr auto; align-items: baseline; gap: .2rem 1rem; }
-.card > .item + .item { margin-top: .5rem; padding-top: .5rem; border-top: 1px solid var(--line); }
+.card > .item + .item, .card > b + .item { margin-top: .5rem; padding-top: .5rem; border-top: 1px solid var(--line); }
 .problem { grid-template-columns: 6.5rem 1fr auto; border-left: 4px solid var(--tone); color: inherit; text-decoration: none; }
 .item.finding { grid-template-columns: 3.4rem 1fr; }
 .problem div small { display: block; }
@@ -64,6 +69,8 @@ header form { width: 19rem; margin-left: auto; }
 .remedy { margin-top: 0; border-top: 0; border-left: 4px solid var(--tone); border-radius: 0 0 8px 8px; }
 .remedy p::first-letter { text-transform: uppercase; }
 .remedy pre { margin-bottom: 0; }
+.fate { color: var(--tone, var(--text)); font-weight: 600; }
+.fate::first-letter { text-transform: uppercase; }
 .waiting { margin-top: .5rem; }
 .problem:hover { border-color: var(--tone); }
 .badge {
@@ -91,6 +98,7 @@ td:nth-child(even), th:nth-child(even) { min-width: 0; white-space: nowrap; }
 
 /* Forms */
 label { display: block; }
+form.card > label + label { margin-top: .6rem; }
 input:not([type="checkbox"]), select { width: 100%; }
 input:not([type="checkbox"]), select, button {
   height: 2.3rem; padding: 0 .8rem; border: 1px solid var(--line); border-radius: 6px;
@@ -105,8 +113,10 @@ button.primary { border-color: var(--accent); background: var(--accent); color: 
   h1 { font-size: 1.4rem; }
   header nav { column-gap: 1rem; }
   header form { width: 100%; }
-  .database { max-width: calc(100vw - 20.5rem); min-width: 3rem; margin: 0 auto 0 -.4rem; }
+  .database { max-width: calc(100vw - 6rem); margin-left: -.4rem; }
+  .screens { justify-content: space-between; gap: .6rem; width: 100%; }
   .item { grid-template-columns: 1fr; }
+  .choice { flex-wrap: wrap; }
   .filters { grid-template-columns: 1fr 1fr; }
   thead { display: none; }
   tr { display: grid; grid-template-columns: 1fr auto auto; gap: .2rem .6rem; padding: .7rem 1rem; }
