@@ -1,4 +1,6 @@
 // What routine administration can leave behind in ql3's schemas.
+#include <algorithm>
+
 #include "pg/ready/catalog.hpp"
 
 namespace ql3::pg {
@@ -37,6 +39,18 @@ constinit statement unwritable_tables{R"sql(
    ORDER BY 1
 )sql"};
 
+// Every ql3 dispatch makes this check, so the usual case plans no query.
+bool has_full_identity(const char* table) {
+  return call([&] {
+    HeapTuple row =
+        SearchSysCache2(RELNAMENSP, CStringGetDatum(table), ObjectIdGetDatum(get_namespace_oid("ql3", true)));
+    if (!HeapTupleIsValid(row)) return false;
+    bool const is_full = reinterpret_cast<Form_pg_class>(GETSTRUCT(row))->relreplident == REPLICA_IDENTITY_FULL;
+    ReleaseSysCache(row);
+    return is_full;
+  });
+}
+
 // Each row has the name of an object, and the statement that repairs it.
 void report_objects(readiness& to, const check& which, statement& query, std::string_view problem,
                     std::string_view advice) {
@@ -65,6 +79,10 @@ void check_leftover_indexes(readiness& to) {
 }
 
 void check_replica_identities(readiness& to) {
+  if (std::ranges::none_of(std::array{"dispatches", "dispatch_tombstones", "granted_profiles"}, has_full_identity)) {
+    to.good(replica_identity_check, "none");
+    return;
+  }
   report_objects(to, replica_identity_check, unwritable_tables,
                  "PostgreSQL refuses to update a published table that has REPLICA IDENTITY FULL and a generated column",
                  "Exclude the schema ql3 from the tool that sets the replica identity, and run:");
