@@ -74,7 +74,7 @@
 {{/has_findings}}
 
 {{#has_oldest}}
-<h2 data-key="oldest">Oldest running jobs</h2>
+<h2>Oldest running jobs</h2>
 <div class="card" data-key="oldest">
   {{#oldest}}
   <div class="item" data-key="{{link}}">
@@ -86,7 +86,7 @@
 </div>
 {{/has_oldest}}
 
-<h2 data-key="requeues">Latest requeues</h2>
+<h2>Latest requeues</h2>
 <div class="card" data-key="requeues">
   {{#requeues}}
   <div class="item" data-key="{{name}}">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
@@ -95,7 +95,7 @@
   {{^requeues}}<p class="muted">{{no_requeues}}</p>{{/requeues}}
 </div>
 {{#has_failures}}
-<h2 data-key="failures">Jobs that failed with their worker</h2>
+<h2>Jobs that failed with their worker</h2>
 <div class="card" data-key="failures">
   {{#failures}}
   <div class="item" data-key="{{name}}">{{#link}}<a href="{{link}}">{{name}}</a>{{/link}}{{^link}}<span>{{name}}</span>{{/link}}
