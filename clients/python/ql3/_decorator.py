@@ -21,9 +21,9 @@ def _without_receiver(given: Mapping[str, Any]) -> Mapping[str, Any]:
     return given
 
 
-def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, function: Any) -> Any:
+def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, check: Any, function: Any) -> Any:
     if isinstance(function, (staticmethod, classmethod)):
-        return type(function)(_wrap(once, request, item, arguments, function.__func__))
+        return type(function)(_wrap(once, request, item, arguments, check, function.__func__))
     signature = signature_of(function)
 
     @functools.wraps(function)
@@ -33,7 +33,7 @@ def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, 
         given = bound.arguments
         return once(request=request.format_map(given), item=item.format_map(given),
                     arguments=_without_receiver(given) if arguments is None else arguments,
-                    run=functools.partial(function, *args, **kwargs))
+                    run=functools.partial(function, *args, **kwargs), check=None if check is None else functools.partial(check, *args, **kwargs))
 
     @functools.wraps(function)
     async def call_async(*args: Any, **kwargs: Any) -> Any:
@@ -43,8 +43,8 @@ def _wrap(once: Callable[..., Any], request: str, item: str, arguments: object, 
 
 
 class _Configured:
-    def __init__(self, once: Callable[..., Any], request: str, item: str, arguments: object):
-        self._wrap = functools.partial(_wrap, once, request, item, arguments)
+    def __init__(self, once: Callable[..., Any], request: str, item: str, arguments: object, check: Any):
+        self._wrap = functools.partial(_wrap, once, request, item, arguments, check)
 
 
 class Decorator(_Configured):

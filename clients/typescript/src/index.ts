@@ -23,7 +23,7 @@ export class Ql3 {
   /** Like the other form, but it stores no result, and never rejects with ResultUnavailable. */
   once(key: Key, action: Action<unknown>, options: OnceOptions & { discardResult: true }): Promise<void>;
   /** Runs the action at most once for the key. Resolves with the stored result only if the action succeeded, now or before. */
-  once<T>(key: Key, action: Action<T>, options?: OnceOptions): Promise<Stored<T>>;
+  once<T>(key: Key, action: Action<T>, options?: OnceOptions<T>): Promise<Stored<T>>;
   once(key: Key, action: Action<unknown>, options: OnceOptions = {}): Promise<unknown> {
     return once(this.#database, key, action, options);
   }

@@ -14,14 +14,20 @@ export interface Key {
   arguments?: object;
 }
 
-export interface OnceOptions {
+/** Returns the action's value if the external system shows its effect, and otherwise nothing. The signal is aborted at the deadline. */
+export type Check<T> = (signal: AbortSignal) => T | Nothing | PromiseLike<T | Nothing>;
+type Nothing = undefined | null | false;
+
+export interface OnceOptions<T = unknown> {
+  /** Called where a retry would reject with OutcomeUnknown or ResultUnavailable. */
+  check?: Check<T>;
   signal?: AbortSignal;
   /**
    * The time without a heartbeat after which the caller counts as gone, and from an unknown outcome until a release is advised.
    * Keep it above the provider's longest delay. Default 300.
    */
   observeAfterSeconds?: number;
-  /** How long to try for a permit. It does not limit the action. Default 30. */
+  /** How long to try for a permit, and to wait for `check`. It does not limit the action. Default 30. */
   deadlineSeconds?: number;
 }
 

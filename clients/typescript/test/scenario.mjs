@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { Failed, NotSent, OnceError, Ql3, ResultUnavailable } from "ql3-client";
 
 const [given, item, command, ...words] = process.argv.slice(2);
-const { DATABASE, LEDGER, NESTED, OBSERVE_AFTER = 300, DEADLINE = 30, RESULT = '"ended with 0"' } = process.env;
+const { CHECK, DATABASE, LEDGER, NESTED, OBSERVE_AFTER = 300, DEADLINE = 30, RESULT = '"ended with 0"' } = process.env;
 const ql3 = new Ql3(DATABASE);
 const interruption = new AbortController();
 process.on("SIGINT", () => interruption.abort());
@@ -23,9 +23,15 @@ async function call(request) {
     return JSON.parse(RESULT);
   }
 
+  async function check() {
+    const [code] = await once(spawn(CHECK, { env: { ...process.env, QL3_REQUEST_UID: request }, stdio: "ignore" }), "exit");
+    if (code > 1) throw new Error(`the check ended with ${code}`);
+    return code === 0 ? "found" : undefined;
+  }
+
   try {
     const options = { signal: interruption.signal, observeAfterSeconds: Number(OBSERVE_AFTER), deadlineSeconds: Number(DEADLINE) };
-    const value = await ql3.once({ request, item, action: "test" }, act, options);
+    const value = await ql3.once({ request, item, action: "test" }, act, { ...options, check: CHECK && check });
     console.log(JSON.stringify({ result, value }));
   } catch (error) {
     if (!(error instanceof OnceError)) throw error;
@@ -34,3 +40,4 @@ async function call(request) {
 }
 
 for await (const request of given === "-" ? createInterface(process.stdin) : [given]) await call(request);
+if (CHECK) process.exit(); // It may still be running.

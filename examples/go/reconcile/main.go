@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -38,6 +40,9 @@ func (a *apiServer) UpdateStatus(ops opsRequest) error {
 // Somebody has put a label on the object, and the cache doesn't know yet. So the first round can't write the status after its
 // call, and the second finds the object Pending, as if nothing had been sent.
 func main() {
+	// A signal ends the loop, but only after the round, so that its outcome is stored.
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	defer stop()
 	db, err := pgxpool.New(context.Background(), os.Args[1])
 	if err != nil {
 		log.Fatal(err)
@@ -47,8 +52,8 @@ func main() {
 	api := &apiServer{object: order, cache: order}
 	api.object.resourceVersion++
 	operator := &reconciler{api, db, os.Args[3]}
-	for round := 1; api.cache.Phase == "Pending"; round++ {
-		err := operator.Reconcile(context.Background(), "switch-to-mssql-1")
+	for round := 1; api.cache.Phase == "Pending" && ctx.Err() == nil; round++ {
+		err := operator.Reconcile(ctx, "switch-to-mssql-1")
 		api.cache = api.object
 		fmt.Printf("round %d: %s, error: %v\n", round, api.object.Phase, err)
 		if err != nil {

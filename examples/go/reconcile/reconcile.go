@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ var rejected = []int{400, 402, 404, 405, 413, 415, 422}
 // The client sends each request once, because the result of a second one says nothing about the first. So it follows no redirect,
 // and reuses no connection: if a reused one breaks, net/http resends a GET, or any request that has an Idempotency-Key.
 var client = &http.Client{
+	Timeout:       20 * time.Second, // less than the 30 s that Kubernetes gives a pod to end
 	Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSHandshakeTimeout: 10 * time.Second},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
@@ -40,10 +42,10 @@ func (r *reconciler) Reconcile(ctx context.Context, name string) error {
 	// The object's UID: the same in each round, another one for the next order of the same name.
 	request := ql3.Request{UID: ops.UID, Item: ops.Component, Action: "switchover", Arguments: map[string]string{"candidate": ops.Candidate}}
 	result, err := r.post(ctx, request, ops.Candidate)
-	switch result.Outcome {
-	case "succeeded":
+	switch {
+	case err == nil:
 		ops.Phase = "Succeed"
-	case "failed":
+	case result.Status == ql3.StatusFailed, result.Status == ql3.StatusDoneBefore: // also an operator's not_sent, which closes the item
 		ops.Phase = "Failed"
 	default: // another replica has it, or nobody knows yet: look again later
 		return err
@@ -54,8 +56,10 @@ func (r *reconciler) Reconcile(ctx context.Context, name string) error {
 
 // post sends one HTTP request at most once. A second request needs its own item.
 func (r *reconciler) post(ctx context.Context, request ql3.Request, body string) (ql3.Result, error) {
+	address := r.url + "?" + url.Values{"order": {request.UID + "/" + request.Item}}.Encode() // for the check
 	return ql3.Once(ctx, r.db, request, func(ctx context.Context) (string, error) {
-		order, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, strings.NewReader(body))
+		// A deploy cancels ctx, but an order that is cut off has an unknown outcome. The client's timeout limits it instead.
+		order, err := http.NewRequestWithContext(context.WithoutCancel(ctx), http.MethodPost, address, strings.NewReader(body))
 		if err != nil {
 			return "", ql3.Failed(err)
 		}
@@ -76,5 +80,19 @@ func (r *reconciler) post(ctx context.Context, request ql3.Request, body string)
 			return "", ql3.Failed(errors.New(answer.Status))
 		}
 		return "", errors.New(answer.Status)
-	})
+	}, func(ctx context.Context) (string, bool, error) { return find(ctx, address) })
+}
+
+// find asks whether this very order has arrived. That its candidate is the primary could have another cause.
+func find(ctx context.Context, address string) (string, bool, error) {
+	question, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return "", false, err
+	}
+	answer, err := client.Do(question)
+	if err != nil {
+		return "", false, err
+	}
+	defer answer.Body.Close()
+	return answer.Status, answer.StatusCode == http.StatusOK, nil
 }

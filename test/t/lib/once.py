@@ -21,6 +21,7 @@ from pathlib import Path
 
 import psycopg2
 
+from once_check import CHECK_SCENARIOS, Checks
 from once_operator import Operator
 from once_snapshot import Snapshots
 from pooler import Pooler
@@ -39,9 +40,10 @@ FAULTS = ("a_providers_bad_day", "a_slow_provider", "abandoned_before_the_permit
           "a_connection_limit", "a_restart_behind_a_pooler", "a_failover_in_the_call")
 CLIENT_SCENARIOS = ("outcomes", "halted", "eight_at_once", "an_answer_after_giving_up", "refused_permit", "killed_at_every_step",
                     "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends", "a_row_that_a_failover_lost",
-                    "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler")
+                    "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler",
+                    *CHECK_SCENARIOS)
 # CI runs the whole matrix with the Python client, and these with the others.
-BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "killed_in_the_call")
+BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "killed_in_the_call", "a_check_decides")
 # These need a process that makes several calls, which ql3 dispatch is not.
 LIBRARY_SCENARIOS = ("a_reverted_snapshot", *("no_reverted_snapshot", "a_test_reset") * EXTENDED)
 
@@ -88,7 +90,7 @@ class Client:
             return err.read()
 
 
-class Once(Snapshots):
+class Once(Checks, Snapshots):
     """`program` is a command. `cancels` is how many interrupts it takes until it leaves a call that runs."""
 
     scenarios = (*FAULTS, *CLIENT_SCENARIOS, "by_chance") if EXTENDED else BASIC_SCENARIOS

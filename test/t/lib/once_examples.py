@@ -33,7 +33,7 @@ class Example(Once):
         class Provider(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 self.rfile.read(int(self.headers["Content-Length"]))
-                request = self.path[1:]
+                request = self.path[1:].partition("?")[0]
                 with open(example.ledger, "a", encoding="utf-8") as ledger:
                     ledger.write(f"{request} item\n")
                 self.send_response(HTTP_STATUS.get(subprocess.call(["sh", "-c", example.commands[request]]), 503))

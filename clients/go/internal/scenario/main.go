@@ -23,6 +23,21 @@ func seconds(name string) time.Duration {
 	return time.Duration(length * float64(time.Second))
 }
 
+// checkOf ignores its context, as a careless check would.
+func checkOf(uid string) ql3.Check[string] {
+	if os.Getenv("CHECK") == "" {
+		return nil
+	}
+	return func(context.Context) (string, bool, error) {
+		program := exec.Command(os.Getenv("CHECK"))
+		program.Env = append(os.Environ(), "QL3_REQUEST_UID="+uid)
+		if err := program.Run(); program.ProcessState.ExitCode() != 1 {
+			return "found", true, err
+		}
+		return "", false, nil
+	}
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -73,7 +88,7 @@ func call(ctx context.Context, db *pgxpool.Pool, uid string) {
 			return "", ql3.NotSent(err)
 		}
 		return "ended with 0", err
-	})
+	}, checkOf(uid))
 	if err != nil {
 		log.Print(err)
 	}

@@ -1,0 +1,84 @@
+// The option `check`: asks the external system about an unknown outcome or a missing result. It never causes a call.
+import { randomUUID } from "node:crypto";
+import type { Call } from "./attempt";
+import type { Row } from "./connection";
+import { doubtAbout } from "./doubt";
+import { describe } from "./errors";
+import { isPlainObject, statusOf } from "./response";
+import type { Check } from "./types";
+
+// The three clients and ql3 dispatch have the same statements.
+// An attempt that a supervisor has closed stays with the operator. So does an item that an operator has released, because the
+// effect could belong to either attempt. ql3_explain also knows the releases that are pruned, or beyond the first 100 attempts.
+const NOTE = {
+  text: `SELECT (SELECT attempt::text FROM ql3.ql3_dispatch_observe($1, $2) AS open WHERE state = 'claimed'
+    AND NOT EXISTS (SELECT FROM ql3.ql3_find_dispatches($3) WHERE item = $4 AND state = 'released' AND writer_outcome IN ('failed', 'unknown'))
+    AND NOT EXISTS (SELECT FROM ql3.ql3_explain('dispatch', open.attempt::text) WHERE topic = 'released'))`,
+};
+const CLAIM = {
+  text: `SELECT id, version::text FROM (SELECT) AS one LEFT JOIN ql3.ql3_claim_jobs($1, 1, '30 s', $2::uuid, '{dispatch}', NULL,
+    '{dispatch}', ARRAY[$3::text], '{epoch}', urgent => 1) ON true`,
+};
+const CONCLUDE = { text: `SELECT ql3.ql3_conclude('dispatch', $1, $2, $3::uuid, $4::bigint, 'succeeded', '{"found_by": "check"}')`, isDurable: true };
+const GIVE_BACK = { text: "SELECT result FROM ql3.ql3_give_back($1, $2::uuid, '{dispatch}', ARRAY[$3::text], ARRAY[$4::bigint])" };
+const STATE = { text: "SELECT (SELECT state FROM ql3.ql3_dispatch_observe($1, $2))" };
+
+/** A search without a match is empty, or answers HTTP 404. */
+function isNothing(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return !value;
+  if (Array.isArray(value) || isPlainObject(value)) {
+    if (Object.keys(value).length === 0 || ("error" in value && "data" in value && isNothing(value.data))) return true;
+  }
+  return Math.floor((statusOf(value) ?? 200) / 100) !== 2;
+}
+
+/** Undefined unless the check has found the effect. */
+export async function find(call: Call, check: Check<unknown>): Promise<unknown> {
+  const limit = new AbortController();
+  const signal = AbortSignal.any([limit.signal, ...(call.signal ? [call.signal] : [])]);
+  const timer = setTimeout(() => limit.abort(new Error(`it did not end within ${call.deadlineMs / 1000} s`)), Math.min(call.deadlineMs, 2 ** 31 - 1));
+  try {
+    signal.throwIfAborted();
+    const end = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
+    const value = await Promise.race([end, (async () => await check(signal))()]);
+    const doubt = doubtAbout(value);
+    if (doubt?.isErrorResponse) throw new TypeError(`it returned ${doubt.returned}`);
+    return doubt || isNothing(value) ? undefined : value;
+  } catch (error) {
+    call.signal?.throwIfAborted();
+    call.database.warn(`the check of ${call.key.join(" / ")} failed: ${describe(error)}`);
+    return undefined;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The open attempt, if a check may decide it. It is noted first, so that a finding cannot be recorded for a later one. */
+export async function noteAttempt({ database, key, deadlineMs, signal }: Call): Promise<string | undefined> {
+  try {
+    const [row] = await database.retry(NOTE, [...key, ...key], performance.now() + deadlineMs, signal);
+    return row?.[0] ?? undefined;
+  } catch (error) {
+    database.warn(`${key.join(" / ")} is not checked: ${describe(error)}`);
+    return undefined;
+  }
+}
+
+/** Returns the state that the server has stored, whether or not the fence has accepted the finding. */
+export async function recordFinding({ database, key, deadlineMs, signal }: Call, noted: string): Promise<string> {
+  const until = performance.now() + deadlineMs;
+  const ask = async (statement: { text: string }, values: unknown[]): Promise<Row> => (await database.retry(statement, values, until, signal))[0] ?? [];
+  const holder = [database.caller, randomUUID()];
+  let state: string;
+  try {
+    const [claimed, version] = await ask(CLAIM, [...holder, noted]);
+    if (claimed === noted) await ask(CONCLUDE, [noted, ...holder, version]);
+    // If the attempt is not claimable, the server fills the batch with another one.
+    else if (claimed) await ask(GIVE_BACK, [...holder, claimed, version]);
+    state = String((await ask(STATE, key))[0]);
+  } catch (error) {
+    state = `not known (${describe(error)})`;
+  }
+  if (state !== "succeeded") database.warn(`the check has found the effect of ${key.join(" / ")}, but its stored state is ${state}`);
+  return state;
+}
