@@ -5,16 +5,18 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"time"
 	"weak"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+// The database, and a file whose name has the timeline. These columns are costly, so only the first success after a start asks for them.
+const placeColumns = `, pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`
+
 // The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
 // A test database may have been reset.
 const (
-	serverColumns = `pg_catalog.pg_postmaster_start_time(), pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`
-
 	isMissing = `SELECT pg_catalog.current_database() = $1
     AND pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8) <= pg_catalog.left($2, 8) COLLATE "C"
     AND NOT (pg_catalog.current_setting('ql3.testing', true) IS NOT DISTINCT FROM 'on' AND pg_catalog.current_database() ~* 'test|regression')
@@ -23,30 +25,49 @@ const (
 	isForgotten = `SELECT EXISTS (SELECT FROM ql3.ql3_explain('dispatch', $1) WHERE topic = 'operator')`
 )
 
-// A success is an item that a server has stored as succeeded, and the serverColumns of that moment.
-type success struct{ request, item, started, database, walFile string }
+// A success is an item that a server has stored as succeeded, with the placeColumns of that server.
+type success struct {
+	request, item, database, walFile string
+	claimed                          time.Time
+}
+
+// successes has the latest success for each start time of a server.
+type successes struct{ sync.Map }
+
+func (s *successes) latest(started string) (success, bool) {
+	found, _ := s.Load(started)
+	stored, isKnown := found.(success)
+	return stored, isKnown
+}
+
+// remember keeps the latest claim, because a long action from before a snapshot can end after the revert.
+func (s *successes) remember(started string, stored success) {
+	if latest, _ := s.latest(started); !latest.claimed.After(stored.claimed) {
+		s.Store(started, stored)
+	}
+}
 
 var successesOfPools sync.Map
 
-// successesOf maps each start time of a pool's server to the latest success. Another pool may lead to another server.
-func successesOf(pool *pgxpool.Pool) *sync.Map {
+// successesOf is separate for each pool, because another one may lead to another server.
+func successesOf(pool *pgxpool.Pool) *successes {
 	key := weak.Make(pool)
 	found, isKnown := successesOfPools.Load(key)
 	if !isKnown {
-		if found, isKnown = successesOfPools.LoadOrStore(key, new(sync.Map)); !isKnown {
+		if found, isKnown = successesOfPools.LoadOrStore(key, new(successes)); !isKnown {
 			runtime.AddCleanup(pool, successesOfPools.Delete, any(key))
 		}
 	}
-	return found.(*sync.Map)
+	return found.(*successes)
 }
 
 // findLoss describes a success that the server has lost since its restart. Without a restart, it runs no statement.
 //
 // The server cannot tell a reverted disk snapshot from a restart, but a caller that has outlived it can.
-func (a attempt) findLoss(ctx context.Context, started string) (string, error) {
+func (a attempt) findLoss(ctx context.Context) (string, error) {
 	successes := successesOf(a.db.pool)
 	for earlier, stored := range successes.Range {
-		if earlier == started {
+		if earlier == a.started {
 			continue
 		}
 		s := stored.(success)

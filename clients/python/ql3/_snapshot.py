@@ -2,13 +2,23 @@
 
 import functools
 import weakref
-from typing import Any
+from typing import Any, NamedTuple
 
-from ._database.query import sqlstate
+from ._database.query import Row, sqlstate
 from ._steps import Steps, retry
 
-# For each start time of the server, this process's latest success: its request, item, database and WAL file.
-type Successes = dict[str | None, tuple[str | None, ...]]
+
+class Success(NamedTuple):
+    claimed: float
+    key: tuple[str, str]
+    place: Row
+
+
+# For each start time of the server, this process's latest success.
+type Successes = dict[str | None, Success]
+
+# The database, and a file whose name has the timeline. These columns are costly, so only the first success after a start asks for them.
+PLACE = ", pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())"
 
 # The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
 # A test database may have been reset.
@@ -56,10 +66,10 @@ def _is_true(sql: str, *values: str | None, until: float) -> Steps[bool]:
 
 def find_loss(successes: Successes, started: str | None, until: float) -> Steps[str | None]:
     """Describes a success that the server has lost since its restart. Without a restart, it runs no statement."""
-    for earlier, (request, item, database, wal_file) in successes.copy().items():
+    for earlier, (_, (request, item), place) in successes.copy().items():
         if earlier == started:
             continue
-        is_missing = yield from _is_true(_IS_MISSING, database, wal_file, request, item, until=until)
+        is_missing = yield from _is_true(_IS_MISSING, *place, request, item, until=until)
         if is_missing and not (yield from _is_true(_IS_FORGOTTEN, request, until=until)):
             return (f"the server has restarted without the success of item {item!r} of request {request!r}, as after a reverted disk snapshot. "
                     "Stop every caller with: ql3 halt-dispatch --reason 'reverted to a snapshot'. Then record the lost actions with ql3 record")

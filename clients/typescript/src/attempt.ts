@@ -5,7 +5,7 @@ import { type Row, sqlstateOf } from "./connection";
 import type { Database } from "./database";
 import { encodeJson, escapeNonAscii } from "./encoding";
 import { describe } from "./errors";
-import { findLoss } from "./snapshot";
+import { findLoss, PLACE } from "./snapshot";
 
 const CLAIM = {
   text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at), pg_catalog.pg_postmaster_start_time()
@@ -15,11 +15,8 @@ const CLAIM = {
 };
 const PERMIT = { text: "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4, $5)", isDurable: true };
 const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
-const SETTLE = {
-  text: `SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7), pg_catalog.pg_postmaster_start_time(),
-                pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`,
-  isDurable: true,
-};
+const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
+const SETTLE_WITH_PLACE = { ...SETTLE, text: SETTLE.text + PLACE };
 const REASSERT = { text: "SELECT ql3.ql3_dispatch_reassert($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
 
 const INVALID_PARAMETER_VALUE = "22023";
@@ -42,6 +39,8 @@ export class Attempt {
   loss: string | undefined;
   readonly #holder: [caller: string, token: string];
   readonly #permit = randomUUID();
+  /** When the server that has the claim was started, and when its reply arrived. */
+  #claim = { started: "", claimed: -Infinity };
   #permitRequested = { monotonic: -Infinity, wall: -Infinity };
 
   constructor(private readonly call: Call) {
@@ -52,7 +51,8 @@ export class Attempt {
     const { database, key, identity, observeAfterMs, signal } = this.call;
     try {
       const [row = []] = await database.retry(CLAIM, [...key, ...identity, ...this.#holder, `${observeAfterMs} ms`], until, signal);
-      if (row[0] === "recorded") this.loss = await findLoss(database, row[4], until, signal);
+      this.#claim = { started: String(row[4]), claimed: performance.now() };
+      if (row[0] === "recorded") this.loss = await findLoss(database, this.#claim.started, until, signal);
       return row;
     } catch (error) {
       // The claim may still arrive. If this fails too, a later claim frees the item.
@@ -116,7 +116,13 @@ export class Attempt {
   async #store(outcome: Outcome, detail: string): Promise<void> {
     const { database, key, identity, signal } = this.call;
     const values = [...key, ...this.#holder, outcome, detail, this.#permit];
-    let [reply] = await database.retry(SETTLE, values, Infinity, signal);
+    const { started, claimed } = this.#claim;
+    const earlier = database.successes.get(started);
+    let [reply] = await database.retry(earlier ? SETTLE : SETTLE_WITH_PLACE, values, Infinity, signal);
+    // The latest claim counts, because a long action from before a snapshot can end after the revert.
+    if (reply?.[0] === "recorded" && outcome === "succeeded" && (database.successes.get(started)?.claimed ?? 0) <= claimed) {
+      database.successes.set(started, { claimed, key, place: earlier?.place ?? reply.slice(1) });
+    }
     if (outcome === "not_sent") return;
     if (reply?.[0] === "absent" || reply?.[0] === "foreign") {
       // A failover lost the row. Recreate it, then add the detail.
@@ -125,8 +131,6 @@ export class Attempt {
     }
     if (reply?.[0] !== "recorded") {
       database.warn(`the outcome of ${key.join(" / ")} is ${outcome}, but the database has another record: ${reply?.[0]}`);
-    } else if (outcome === "succeeded") {
-      database.successes.set(reply[1], { key, place: reply.slice(2) });
     }
   }
 }

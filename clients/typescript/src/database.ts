@@ -28,8 +28,8 @@ export function checkRange(name: string, value: number, least: number, most: num
 
 export class Database {
   readonly caller = `${HOST}:${process.pid}:${randomBytes(4).toString("hex")}`;
-  /** For each start time of the server, this client's latest success, with its database and WAL file. */
-  readonly successes = new Map<unknown, { key: [request: string, item: string]; place: Row }>();
+  /** For each start time of the server, this client's latest success. */
+  readonly successes = new Map<string, { claimed: number; key: [request: string, item: string]; place: Row }>();
   #lastFailure = "";
 
   constructor(readonly pool: Pool, private readonly log: (message: string) => void) {}

@@ -2,6 +2,9 @@
 import { sqlstateOf } from "./connection";
 import type { Database, Statement } from "./database";
 
+/** The database, and a file whose name has the timeline. These columns are costly, so only the first success after a start asks for them. */
+export const PLACE = ", pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())";
+
 // The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
 // A test database may have been reset.
 const IS_MISSING = {
@@ -14,7 +17,7 @@ const IS_MISSING = {
 const IS_FORGOTTEN = { text: "SELECT EXISTS (SELECT FROM ql3.ql3_explain('dispatch', $1) WHERE topic = 'operator')" };
 
 /** Describes a success that the server has lost since its restart. Without a restart, it runs no statement. */
-export async function findLoss(database: Database, started: unknown, until: number, signal: AbortSignal | undefined): Promise<string | undefined> {
+export async function findLoss(database: Database, started: string, until: number, signal: AbortSignal | undefined): Promise<string | undefined> {
   async function isTrue(statement: Statement, values: unknown[]): Promise<boolean> {
     try {
       return (await database.retry(statement, values, until, signal))[0]?.[0] === "t";
