@@ -5,9 +5,10 @@
 DO $ql3$
 DECLARE
   incarnations constant regclass := pg_catalog.to_regclass($name$ql3_home.incarnations$name$);
+  -- A table that has these has all the others too. No publication sends a generated column.
+  newest constant name[] := '{renewed_db, renewed_system, spared_sessions, leased_at}';
 BEGIN
-  IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute
-                  WHERE attrelid = incarnations AND attname = 'leased_at' AND attgenerated = '')
+  IF NOT newest <@ ARRAY(SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = incarnations AND attgenerated = '')
      AND (EXISTS (SELECT FROM pg_catalog.pg_publication WHERE puballtables)
           OR EXISTS (SELECT FROM pg_catalog.pg_publication_tables
                       WHERE pg_catalog.format('%I.%I', schemaname, tablename) = (
