@@ -84,14 +84,17 @@ class Checks:
         same((self.state(request), self.calls(request), self.checks(request), claims), ("claimed", 1, 3, 0), "nothing is counted against the attempt")
 
     def a_check_leaves_it_to_the_operator(self):
-        closed, released, throttled = self.unknown_request(), self.unknown_request(), self.request()
+        closed, released, pruned, throttled = self.unknown_request(), self.unknown_request(), self.unknown_request(), self.request()
         self.stage.ask("UPDATE ql3.dispatches SET observe_at = claimed_at - interval '1 day' WHERE request_uid = %s", closed)
         self.supervise(closed, "ql3_conclude")
+        self.on_attempt(pruned, "ql3.ql3_dispatch_release(attempt, 'test')")
+        self.stage.ask("SELECT ql3.ql3_prune('1 us')")
         self.on_attempt(released, "ql3.ql3_dispatch_release(attempt, 'test')")
         self.start(throttled, "exit 5").ended()
-        for each in (released, throttled):
+        for each in (released, pruned, throttled):
             self.run(each, "exit 1")
-        for name, each, state in (("an attempt that a supervisor has closed", closed, "unknown"), ("an item that was released", released, "claimed")):
+        for name, each, state in (("an attempt that a supervisor has closed", closed, "unknown"), ("an item that was released", released, "claimed"),
+                                  ("an item whose release is pruned", pruned, "claimed")):
             same((self.checking(each).ended(), self.checks(each), self.state(each)), ("unknown", 0, state), f"{name} is not checked")
         same(self.checking(throttled).ended(), "done_before", "a try that sent nothing is no obstacle")
 
