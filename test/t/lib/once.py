@@ -21,7 +21,7 @@ from pathlib import Path
 
 import psycopg2
 
-from once_check import CHECK_SCENARIOS, Checks
+from once_check import Checks
 from once_operator import Operator
 from once_snapshot import Snapshots
 from pooler import Pooler
@@ -41,11 +41,13 @@ FAULTS = ("a_providers_bad_day", "a_slow_provider", "abandoned_before_the_permit
 CLIENT_SCENARIOS = ("outcomes", "halted", "eight_at_once", "an_answer_after_giving_up", "refused_permit", "killed_at_every_step",
                     "killed_in_the_call", "restarts_at_every_step", "an_outage_when_the_call_ends", "a_row_that_a_failover_lost",
                     "extended_while_it_runs", "frozen", "cancelled", "cancelled_at_every_step", "nested", "through_a_pooler",
-                    *CHECK_SCENARIOS)
+                    "a_check_decides")
 # CI runs the whole matrix with the Python client, and these with the others.
 BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "killed_in_the_call", "a_check_decides")
+# CI runs these only with ql3 dispatch, which starts fastest.
+RARER_CHECKS = ("a_check_finds_nothing", "a_check_leaves_it_to_the_operator", "a_check_is_overtaken")
 # These need a process that makes several calls, which ql3 dispatch is not.
-LIBRARY_SCENARIOS = ("a_reverted_snapshot", *("no_reverted_snapshot", "a_test_reset") * EXTENDED)
+LIBRARY_SCENARIOS = ("a_reverted_snapshot", *("no_reverted_snapshot", "a_promotion_is_no_snapshot", "a_test_reset") * EXTENDED)
 
 
 class Client:
@@ -93,7 +95,7 @@ class Client:
 class Once(Checks, Snapshots):
     """`program` is a command. `cancels` is how many interrupts it takes until it leaves a call that runs."""
 
-    scenarios = (*FAULTS, *CLIENT_SCENARIOS, "by_chance") if EXTENDED else BASIC_SCENARIOS
+    scenarios = (*FAULTS, *CLIENT_SCENARIOS, *RARER_CHECKS, "by_chance") if EXTENDED else BASIC_SCENARIOS
 
     def __init__(self, name, program, cancels=1, **environment):
         self.program, self.cancels, self.count = program, cancels, 0

@@ -6,8 +6,6 @@ from pathlib import Path
 
 from program import same, until
 
-CHECK_SCENARIOS = ("a_check_decides", "a_check_finds_nothing", "a_check_leaves_it_to_the_operator", "a_check_is_overtaken")
-
 
 class Checks:
     """A part of the class Once."""

@@ -1,5 +1,6 @@
 """The scenarios of lib/once.py for a client that outlives its server. Its program reads one request from each line of its input."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -7,7 +8,10 @@ import signal
 import subprocess
 from pathlib import Path
 
+import psycopg2
+
 from program import ok, same, until
+from tap import Throwaway
 
 
 class LongLived:
@@ -65,6 +69,26 @@ class Snapshots:
                 self.stage.ask(statement.format(request))
             self.crash()
             same(client.run(self.request()), "done", f"{name} and a crash halt nothing")
+
+    def a_promotion_is_no_snapshot(self):
+        """The server halts by itself then, and lets new requests pass."""
+        standby = Throwaway(os.path.basename(self.stage.dir) + "_promoted", primary=self.stage)
+        with contextlib.closing(psycopg2.connect(host=standby.host, port=standby.port, user="postgres", dbname="postgres")) as db:
+            db.autocommit = True
+
+            def ask(statement):
+                with db.cursor() as cursor:
+                    cursor.execute(statement)
+                    return cursor.fetchone()[0] if cursor.description else None
+
+            ask("ALTER SYSTEM SET primary_conninfo = ''")
+            until(lambda: ask("SELECT pg_reload_conf() AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND current_setting('primary_conninfo') = ''"),
+                  "the standby to be cut off")
+            client = LongLived(self, DATABASE=self.databases(self.stage, standby))
+            client.run(self.request())
+            self.crash(lambda: (ask("SELECT pg_promote(true, 60)"),
+                                same(client.run(ask("SELECT ql3.ql3_new_request()")), "done", "a success that a promotion has lost halts no new request")))
+        standby.stop()
 
     def a_test_reset(self):
         self.stage.ask("CREATE DATABASE test_shop")
