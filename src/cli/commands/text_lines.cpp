@@ -1,6 +1,5 @@
 #include "cli/commands/text_lines.hpp"
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <stdexcept>
@@ -20,16 +19,13 @@ constexpr std::size_t line_max = 4096;
 
 std::string too_long() { return fmt::format("is longer than {} bytes", line_max); }
 
-// The length of the first line with its line end. Release 1.5.0 accepts a carriage return within
-// an ID, so one does not end a line that has exactly the two tabs of that format after it.
+// The length of the first line with its line end, which may be a carriage return alone.
 std::size_t first_line_length(std::u16string_view text) {
   const std::size_t carriage_return = text.find(u'\r');
   if (carriage_return == std::u16string_view::npos) return text.size();
-  const std::u16string_view rest = text.substr(carriage_return);
-  const bool is_in_id = std::ranges::count(rest, u'\t') == 2 &&
-                        std::ranges::count(text, u'\t') == 2 && carriage_return > 0;
-  const bool is_at_end = rest.find_first_not_of(u"\r\n") == std::u16string_view::npos;
-  return is_in_id || is_at_end ? text.size() : carriage_return + 1;
+  const bool is_at_end =
+      text.find_first_not_of(u"\r\n", carriage_return) == std::u16string_view::npos;
+  return is_at_end ? text.size() : carriage_return + 1;
 }
 
 }  // namespace
