@@ -218,6 +218,8 @@ def stuck_before_setup(site):
     worker = jobs["oldest"][0]["queue_worker"] or jobs["oldest"][0]["worker"]
     site.same([selected("--older-than", "2d"), selected("--older-than", "4d"), selected("--worker", worker), selected("--worker", "x"),
                site.state("stuck")], [int(bool(earlier)), 0, 1, 0, "running"], "a preview selects by age and by worker")
+    said = site.ql3("requeue", site.kind, "--older-than", "4d", "--dry-run", codes=(0, 1))
+    site.same("1 job of unknown age" in said, not earlier, "it counts a job that may be older")
     (fix,) = [each["fix"] for each in site.json("doctor", codes=(1,))["findings"] if each["check"] == "unprotected_jobs"]
     advised = shlex.split(fix.partition(" run ql3 requeue ")[2])[1:-2]
     site.same(("not recorded" in advised, selected(*advised)), (False, 1), "doctor's advice selects the job by its ID or its worker")
