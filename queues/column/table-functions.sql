@@ -39,7 +39,7 @@ BEGIN
   RETURN CASE
     WHEN doubt = 'unnamed' THEN format(
       'The job does not name one worker of ql3 run [unnamed_worker]. Put the environment variable '
-      'QL3_WORKER in column %I.', ql3_home.worker_column())
+      'QL3_WORKER in column %I. For the name of a pod, use a custom source with the column pod instead.', ql3_home.worker_column())
     WHEN doubt = 'undated' THEN
       'The column of --started holds no time, so the job may have been taken after its worker''s end '
       '[no_start]. Every statement that takes a job must set it.'
