@@ -52,7 +52,7 @@ std::string latest_hold_event(const std::string& kind, const std::string& id) {
 }
 
 // The screens of a watcher's host must work while the queue's database is down.
-std::string origin_in_queue(const std::string& kind, const std::string& id) {
+std::optional<Hold> hold_in_queue(const std::string& kind, const std::string& id) {
   std::optional<Hold> hold;
   if (queue_facts() == nullptr) return {};
   try {
@@ -69,7 +69,7 @@ std::string origin_in_queue(const std::string& kind, const std::string& id) {
   } catch (const StoreError&) {
     return {};
   }
-  return hold ? hold->origin : "";
+  return hold;
 }
 
 }  // namespace
@@ -97,8 +97,11 @@ std::optional<Hold> read_hold(Connection& control, const std::string& kind, cons
       control, presets::fill_script(extension_hold_query,
                                     {{"hold", presets::fill_script(state, hold_values(kind, id))},
                                      {"event", latest_hold_event(kind, id)}})));
-  if (hold && watch::is_routed()) hold->origin = origin_in_queue(kind, id);
-  return hold;
+  if (!hold || !watch::is_routed()) return hold;
+  // If another host replaces a hold between two exchanges, the watcher keeps its copy of the first.
+  const std::optional<Hold> original = hold_in_queue(kind, id);
+  if (!original) return Hold{hold->token, hold->reason, {}};
+  return Hold{hold->token + "/" + original->token, original->reason, original->origin};
 }
 
 bool end_hold(Connection& control, const std::string& kind, const std::string& id,
@@ -111,10 +114,10 @@ bool end_hold(Connection& control, const std::string& kind, const std::string& i
   const char* const change =
       id.empty() ? "ql3.ql3_resume(@kind@, @reason@::text)"
                  : "ql3.ql3_release(@kind@, @id@, @version@::bigint, @reason@::text)";
-  const std::string script =
-      presets::fill_script(end_hold_script, {{"change", presets::fill_script(change, values)},
-                                             {"event", latest_hold_event(kind, id)},
-                                             {"shown_event", token.substr(dot + 1)}});
+  const std::string script = presets::fill_script(
+      end_hold_script, {{"change", presets::fill_script(change, values)},
+                        {"event", latest_hold_event(kind, id)},
+                        {"shown_event", token.substr(0, token.find('/')).substr(dot + 1)}});
   try {
     return control.query_script(script, change_limit).text(0, 0) ==
            (id.empty() ? "resumed" : "released");
