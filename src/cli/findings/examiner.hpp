@@ -16,6 +16,9 @@ inline constexpr std::int64_t default_max_wait = 300;  // seconds
 struct ExaminerOptions {
   oncall::Seconds max_wait = {};  // without it, waiting jobs are only counted
   oncall::Seconds max_age = {};
+  // A periodic check has no other way to report a job that ql3 has failed. The bare command after a
+  // deploy must not fail, because the deploy itself can end a job that has one attempt.
+  oncall::Seconds given_up_fails_for = {};
   std::size_t oldest_jobs = 1;  // of each kind
   bool covers_setup = false;    // also the queues that the control database does not have
   // The overview also gets the queues that have no control database here; see stores::JobStores.

@@ -19,6 +19,13 @@ SELECT count(*) FILTER (WHERE fate = 'requeued'), count(*) FILTER (WHERE fate = 
                                  THEN coalesce(evidence ->> 'fate', '') END AS fate
           FROM {0}.ql3_watch_history ORDER BY entry DESC LIMIT 10000) AS recent)";
 
+// By the server's clock, from which the time is.
+bool is_within(Connection& connection, const std::string& time, std::int64_t seconds) {
+  return oncall::fetch(connection, "SELECT " + oncall::age_of("$1::timestamptz"), {time})
+             .at(0)
+             .number(0) <= seconds;
+}
+
 }  // namespace
 
 std::string given_up_text(std::span<const oncall::GivenUpJob> jobs) {
@@ -30,8 +37,10 @@ std::string given_up_text(std::span<const oncall::GivenUpJob> jobs) {
                      jobs.size() > named_max ? " and others" : "");
 }
 
-std::vector<Finding> examine_given_up(const std::string& kind,
-                                      std::vector<oncall::GivenUpJob> jobs) {
+std::vector<Finding> examine_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
+                                      oncall::Seconds fails_for) {
+  const std::string& kind = queue.settings.kind;
+  std::vector<oncall::GivenUpJob> jobs = oncall::read_given_up(reader, queue);
   if (jobs.empty()) return {};
   Finding finding = warning("given_up", given_up_text(jobs), {}).of(kind, jobs.front().id);
   finding.id = jobs.front().id;
@@ -41,6 +50,8 @@ std::vector<Finding> examine_given_up(const std::string& kind,
                               oncall::counted(finding.count, "job"), kind);
   finding.next = {{}, "explain", {kind, finding.id}};
   finding.is_event = true;
+  if (fails_for && is_within(reader.connection(), jobs.front().failed_at, *fails_for))
+    finding.severity = Severity::fail;
   finding.given_up = std::move(jobs);
   return {finding};
 }

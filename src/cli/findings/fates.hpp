@@ -6,8 +6,9 @@
 
 namespace ql3::cli::findings {
 
-std::vector<Finding> examine_given_up(const std::string& kind,
-                                      std::vector<oncall::GivenUpJob> jobs);
+// It is a failure if ql3 has failed a job within the last `fails_for` seconds. Throws StoreError.
+std::vector<Finding> examine_given_up(inspect::QueueReader& reader, const presets::Queue& queue,
+                                      oncall::Seconds fails_for);
 
 std::vector<Finding> examine_postponed(const std::string& kind,
                                        std::vector<oncall::PostponedJob> jobs);

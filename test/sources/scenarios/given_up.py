@@ -28,6 +28,10 @@ def failures(site):
     return {job["id"]: job["failed_at"] for each in findings if each["check"] == "given_up" for job in each["jobs"]}
 
 
+def level(site, *options):
+    return next(each["level"] for each in site.json("doctor", *options, codes=(0, 1))["findings"] if each["check"] == "given_up")
+
+
 def give_up(site, *jobs):
     site.supervise(attach=("--max-deaths", "1"))
     for job in jobs:
@@ -42,6 +46,9 @@ def retry_ends_the_finding(site):
     site.same(list(listed), [retried, left], "doctor lists the failed jobs, newest first")
     site.same(datetime.datetime.fromisoformat(listed[retried]), site.db.value(f"SELECT date_trunc('second', max(died_at)) FROM {site.own('deaths')}"),
               "with the time of the failure")
+    until(lambda: level(site, "--max-wait", "1s") == "warn", "the end of a short --max-wait")
+    site.same([level(site), level(site, "--max-wait", "1h")], ["warn", "fail"], "it fails only for the time of an explicit --max-wait")
+    site.ql3("status", "--check", "--max-wait", "1h", codes=(1,))
     site.sql(RETRIES[site.kind], id=retried)
     if site.kind != "tasks":
         site.same(list(failures(site)), [left], "a job that has left the failed state is not listed")
