@@ -127,6 +127,8 @@ std::optional<int> read_command_line(CLI::App& program, int argc, char** argv, s
   log::set_least(level);
   CLI::App& command = *program.get_subcommands().front();
   const std::string& name = command.get_name();
+  if (const std::string fault = two_databases_fault(command, database.url); !fault.empty())
+    return refuse(fault);
   apply_database_url_fallback(command, database.url);
   note_database_in_use(command, database.url);
   const bool is_dispatch =
