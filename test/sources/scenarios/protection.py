@@ -118,9 +118,10 @@ def application_has_a_trigger(site):
 
 @scenario(alone, ci=["tasks", "oban"], no_watcher=True)
 def schema_is_shared(site):
-    site.admin.rows(f"ALTER DATABASE {site.database} OWNER TO postgres; GRANT CREATE ON SCHEMA {site.source.table.rpartition('.')[0] or 'public'} TO PUBLIC")
+    site.admin.rows(f"ALTER DATABASE {site.database} OWNER TO postgres; GRANT CREATE ON SCHEMA {site.source.table.rpartition('.')[0] or 'public'} TO app")
+    site.set_up()  # It would refuse a schema that is shared already.
+    site.admin.rows(f"GRANT CREATE ON SCHEMA {site.source.table.rpartition('.')[0] or 'public'} TO PUBLIC")
     stranger = add_stranger(site)
-    site.set_up()
     victim = site.hold("victim", "lost")
     site.ql3("pause", site.kind, "--reason", "a move")
     if "." not in site.source.table:
