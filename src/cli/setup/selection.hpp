@@ -29,6 +29,12 @@ std::vector<presets::Queue> selected_queues(std::vector<presets::Queue> detected
 bool is_dropped_tenant(Connection& connection, std::span<const presets::Queue> known,
                        const presets::Queue& queue, const SetupRequest& request);
 
+// Removes the queues of a library that an unattended setup must not add beside the owner's other
+// queues, and says so. An operator may have detached it, because its jobs must not run twice.
+void drop_unnamed_libraries(std::vector<presets::Queue>& selected,
+                            std::span<const presets::Queue> known,
+                            std::span<const SourceName> registered, const SetupRequest& request);
+
 // Rejects an option that only one queue can have, and warns if another would change several.
 void check_reach(const std::vector<presets::Queue>& queues, const SetupRequest& request);
 
