@@ -35,8 +35,11 @@ bool confirm_start(const std::vector<PostponedStart>& plan, const Consent& conse
                            last > 0 ? ", and " : "");
   }
   if (last > 0) {
-    question += fmt::format("start the last attempt of {} {}; a job fails if its worker dies again",
-                            counted(last), last == 1 ? "now" : "within two minutes");
+    const bool may_fail =
+        std::ranges::any_of(plan, [](const auto& each) { return each.job.fails_at_next_death(); });
+    question += fmt::format("start the {} attempt of {} {}{}", may_fail ? "last" : "next",
+                            counted(last), last == 1 ? "now" : "within two minutes",
+                            may_fail ? "; a job fails if its worker dies again" : "");
   }
   return agreed(consent, question);
 }

@@ -5,27 +5,13 @@
 
 namespace ql3::cli::oncall {
 
-// A query on @history@ for kind, id, deaths, last_death and shutdowns in the last day. It reads
-// only recent history, so its cost does not grow. A requeue by an operator is not a death, nor are
-// a job's first 20 shutdowns or a stop for another job. ql3 watch can conclude one attempt several
-// times.
-inline constexpr const char* recent_deaths_template = R"sql(
-  SELECT kind, id, pg_catalog.count(*) FILTER (WHERE is_death) AS deaths,
-         pg_catalog.max(judged_at) FILTER (WHERE is_death) AS last_death,
-         pg_catalog.count(*) FILTER (WHERE is_shutdown) AS shutdowns
-    FROM (SELECT *, NOT is_shutdown OR pg_catalog.row_number() OVER (
-                      PARTITION BY kind, id, is_shutdown ORDER BY judged_at) > 20 AS is_death
-            FROM (SELECT kind, id, pg_catalog.max(judged_at) AS judged_at,
-                         pg_catalog.bool_or(evidence ->> 'shutdown'::text IS NOT NULL)
-                           AS is_shutdown
-                    FROM (SELECT kind, id, run_id, lost_at, owner, verdict, result, judged_at,
-                                 evidence
-                            FROM @history@ LIMIT 10000) AS recent
-                   WHERE verdict = 'not_running' AND result = 'concluded' AND owner <> 'operator'
-                     AND (evidence -> 'stopped_for'::text ? id::text) IS NOT FALSE
-                     AND judged_at > pg_catalog.statement_timestamp() - interval '1 day'
-                   GROUP BY kind, id, run_id, lost_at) AS attempts) AS ends
-   GROUP BY kind, id)sql";
+// A query on @history@ for the ends of workers that may be a job's own fault, within an interval
+// such as "1 day". A requeue by an operator is none, nor is a stop for another job. It reads only
+// recent history, so its cost does not grow.
+std::string own_deaths_template(std::string_view within);
+// A query on @history@ for kind, id, deaths, last_death and shutdowns in the last day. A job's
+// first 20 shutdowns are no deaths. ql3 watch can conclude one attempt several times.
+std::string recent_deaths_template();
 
 class QueueFacts;
 

@@ -22,11 +22,15 @@ struct PostponedJob {
   bool is_last = true;  // false: it waits after a shutdown
   std::int64_t shutdowns = 0;
   bool has_many_shutdowns = false;  // more than a deploy explains
+  bool has_more_attempts = false;   // its library postpones earlier attempts like the last
 
   // "2026-01-31 12:00:00 UTC".
   std::string start_text() const;
+  bool fails_at_next_death() const { return is_last && !has_more_attempts; }
   // "last attempt" or "next attempt".
-  const char* attempt_text() const { return is_last ? "last attempt" : "next attempt"; }
+  const char* attempt_text() const {
+    return fails_at_next_death() ? "last attempt" : "next attempt";
+  }
   // "after 3 shutdowns".
   std::string cause_text() const;
 };

@@ -184,7 +184,8 @@ def die_for_the(site, nth, job):
     site.sql(f"UPDATE {site.source.table} SET {START_COLUMNS[site.kind]} = '2020-01-01' WHERE id = %(id)s", id=site.ids[job])
     site.hold(f"victim{nth}", job).kill()
     site.await_state(job, "waiting", "failed")
-    return site.state(job), site.ids[job] in listed(site)
+    attempt = re.search(r"(next|last) attempt is postponed", site.ql3("explain", site.kind, site.ids[job]))
+    return site.state(job), attempt and attempt[1]
 
 
 @scenario(only("pgqueuer", "delayed_job", because="the other libraries have a limit, or ql3 cannot fail their jobs"), no_watcher=True, extended=True)
@@ -198,7 +199,7 @@ def crashing_job_is_kept_for_a_day(site):
     site.hold("survivor", "kept")
     spread.die_once(site, "job")
     site.same([die_for_the(site, nth, "job") for nth in (3, 5, limit - 1, limit)],
-              [("waiting", False), ("waiting", is_always_postponed), ("waiting", True), ("failed", False)],
+              [("waiting", None), ("waiting", "next" if is_always_postponed else None), ("waiting", "last"), ("failed", None)],
               "the job outlasts five deaths, and fails at the preset's limit")
     site.same(site.starts("kept"), ["survivor"], "another worker's job is left alone")
 
