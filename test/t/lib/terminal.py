@@ -21,3 +21,18 @@ def at_terminal(answer, command, environment, cwd=None):
         pass
     os.close(ours)
     return done.returncode, output.decode().replace("\r\n", "\n").removeprefix(answer)
+
+
+def answer_after(event, command):
+    """Waits for the command's question, calls `event`, and then agrees. Returns the exit status."""
+    ours, theirs = pty.openpty()
+    with subprocess.Popen(["setsid", "--ctty", "--wait", *command], stdin=theirs, stdout=theirs, stderr=theirs) as process:
+        os.close(theirs)
+        output = b""
+        while b"[y/N]" not in output:
+            output += os.read(ours, 65536)
+        event()
+        os.write(ours, b"y\n")
+        status = process.wait(DEADLINE)
+    os.close(ours)
+    return status
