@@ -95,8 +95,8 @@ class FateRule {
   Outlook of_table_rows() const {
     const bool is_requeue = ending_ == Ending::requeue;
     const std::string used_up = text_of(job_, "used_up");
-    const Outlook stuck = {
-        Fate::left, "it stays marked as running, because it has no attempt left: " + used_up};
+    Outlook stuck = {Fate::left,
+                     "it stays marked as running, because it has no attempt left: " + used_up};
     if (!used_up.empty() && !is_requeue) return stuck;
     const std::int64_t recorded = number_of(job_, "recorded_deaths").value_or(0);
     if (flag("can_fail")) {

@@ -110,6 +110,8 @@ def staged_worker(site, jobs):
     worker = site.hold(f"for_{jobs[0]}", *jobs, options=QUICK)
     site.await_renewal(worker)
     if "removed" in jobs:
+        if site.kind == "procrastinate":
+            send(worker.tree()[2:], signal.SIGSTOP)  # It would abort the job itself.
         site.sql(REMOVE[site.kind], id=site.ids["removed"])
     if "parked" in jobs:
         site.ql3("park", site.kind, site.ids["parked"], "--reason", "for the test")
