@@ -99,6 +99,20 @@ bool refers_to_address(const PodReference& reference) {
   return false;
 }
 
+std::string no_match_advice(const PodReference& reference, const std::string& younger_pod) {
+  if (!younger_pod.empty()) {
+    return fmt::format(
+        "pod {} is younger than the job, and no earlier one was seen: if it was created for the "
+        "job, set started_at once it runs; otherwise let the worker's connection carry the tag of "
+        "ql3 run",
+        younger_pod);
+  }
+  return fmt::format(
+      "no pod was seen as {} when the job started: add its namespace to kubernetes:, run a "
+      "supervisor on its host, or let its connection carry the tag of ql3 run",
+      reference.text);
+}
+
 bool is_dns_label(const std::string& name) {
   return !name.empty() && name.size() <= 63 &&
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;

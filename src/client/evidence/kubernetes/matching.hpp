@@ -33,6 +33,10 @@ std::vector<std::string> index_keys(const Pod& pod);
 // Whether the reference is an IP address, or a DNS name that is derived from one.
 bool refers_to_address(const PodReference& reference);
 
+// The cause and remedy if no pod matched when the job started. `younger_pod` names one that
+// matches now, or is empty.
+std::string no_match_advice(const PodReference& reference, const std::string& younger_pod);
+
 bool is_dns_label(const std::string& name);
 
 }  // namespace ql3::kube

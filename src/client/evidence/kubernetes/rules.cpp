@@ -350,19 +350,8 @@ class PodCase {
                       reference_.text));
     }
     if (ended != nullptr) return dead(*ended);
-    if (!successors_.empty()) {
-      return worker_out_of_reach(
-          reference_.text,
-          fmt::format("pod {} is younger than the job, and no earlier one was seen: if it was "
-                      "created for the job, set started_at once it runs; otherwise let the "
-                      "worker's connection carry the tag of ql3 run",
-                      successors_.begin()->second));
-    }
-    return worker_out_of_reach(
-        reference_.text,
-        fmt::format("no pod was seen as {} when the job started: add its namespace to kubernetes:, "
-                    "run a supervisor on its host, or let its connection carry the tag of ql3 run",
-                    reference_.text));
+    const std::string younger = successors_.empty() ? "" : successors_.begin()->second;
+    return worker_out_of_reach(reference_.text, no_match_advice(reference_, younger));
   }
 
   ProbeAnswer dead(const Candidate& ended) {
