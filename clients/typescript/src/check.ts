@@ -23,13 +23,13 @@ const CONCLUDE = { text: `SELECT ql3.ql3_conclude('dispatch', $1, $2, $3::uuid, 
 const GIVE_BACK = { text: "SELECT result FROM ql3.ql3_give_back($1, $2::uuid, '{dispatch}', ARRAY[$3::text], ARRAY[$4::bigint])" };
 const STATE = { text: "SELECT (SELECT state FROM ql3.ql3_dispatch_observe($1, $2))" };
 
-/** A search without a match is empty, or answers HTTP 404. */
+/** Also true of a reply that wraps an empty result or an error, because a recorded success is final. */
 function isNothing(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return !value;
-  if (Array.isArray(value) || isPlainObject(value)) {
-    if (Object.keys(value).length === 0 || ("error" in value && "data" in value && isNothing(value.data))) return true;
-  }
-  return Math.floor((statusOf(value) ?? 200) / 100) !== 2;
+  if (Array.isArray(value)) return value.length === 0;
+  if (!isPlainObject(value)) return false;
+  if ("data" in value) return isNothing(value.data);
+  return ("error" in value && !isNothing(value.error)) || Object.values(value).every(isNothing);
 }
 
 /** Undefined unless the check has found the effect. */
@@ -43,7 +43,10 @@ export async function find(call: Call, check: Check<unknown>): Promise<unknown> 
     const value = await Promise.race([end, (async () => await check(signal))()]);
     const doubt = doubtAbout(value);
     if (doubt?.isErrorResponse) throw new TypeError(`it returned ${doubt.returned}`);
-    return doubt || isNothing(value) ? undefined : value;
+    if (doubt) return undefined;
+    // A search without a match answers HTTP 200 too.
+    if (statusOf(value) !== undefined) throw new TypeError("it returned a response; read its body, and return the record or undefined");
+    return isNothing(value) ? undefined : value;
   } catch (error) {
     call.signal?.throwIfAborted();
     call.database.warn(`the check of ${call.key.join(" / ")} failed: ${describe(error)}`);
