@@ -11,13 +11,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// The database, and a file whose name has the timeline. These columns are costly, so only the first success after a start asks for them.
-const placeColumns = `, pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`
+// The database with its server, and a file whose name has the timeline. They are costly, so only the first success after a start asks for them.
+const placeColumns = `, pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier,
+    pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())`
 
 // The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
 // A test database may have been reset.
 const (
-	isMissing = `SELECT pg_catalog.current_database() = $1
+	isMissing = `SELECT pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier = $1
     AND pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8) <= pg_catalog.left($2, 8) COLLATE "C"
     AND NOT (pg_catalog.current_setting('ql3.testing', true) IS NOT DISTINCT FROM 'on' AND pg_catalog.current_database() ~* 'test|regression')
     AND NOT EXISTS (SELECT FROM ql3.ql3_dispatch_observe($3, $4) WHERE 'succeeded' IN (state, writer_outcome))`

@@ -17,12 +17,13 @@ class Success(NamedTuple):
 # For each start time of the server, this process's latest success.
 type Successes = dict[str | None, Success]
 
-# The database, and a file whose name has the timeline. These columns are costly, so only the first success after a start asks for them.
-PLACE = ", pg_catalog.current_database(), pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())"
+# The database with its server, and a file whose name has the timeline. They are costly, so only the first success after a start asks for them.
+PLACE = """, pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier,
+    pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())"""
 
 # The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
 # A test database may have been reset.
-_IS_MISSING = """SELECT pg_catalog.current_database() = $1
+_IS_MISSING = """SELECT pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier = $1
     AND pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8) <= pg_catalog.left($2, 8) COLLATE "C"
     AND NOT (pg_catalog.current_setting('ql3.testing', true) IS NOT DISTINCT FROM 'on' AND pg_catalog.current_database() ~* 'test|regression')
     AND NOT EXISTS (SELECT FROM ql3.ql3_dispatch_observe($3, $4) WHERE 'succeeded' IN (state, writer_outcome))"""
@@ -30,6 +31,7 @@ _IS_MISSING = """SELECT pg_catalog.current_database() = $1
 _IS_FORGOTTEN = "SELECT EXISTS (SELECT FROM ql3.ql3_explain('dispatch', $1) WHERE topic = 'operator')"
 
 _of_objects: weakref.WeakKeyDictionary[Any, Successes] = weakref.WeakKeyDictionary()
+_of_methods: weakref.WeakKeyDictionary[Any, dict[Any, Successes]] = weakref.WeakKeyDictionary()
 
 
 @functools.lru_cache(maxsize=1024)
@@ -44,7 +46,7 @@ def successes_of(connect: Any) -> Successes:
     elif hasattr(connect, "render_as_string"):
         connect = connect.render_as_string()
     elif hasattr(connect, "__func__"):  # Each mention of a method makes a new object.
-        return _of_objects.setdefault(connect.__self__, {}) if _can_be_key(connect.__self__) else {}
+        return _of_methods.setdefault(connect.__self__, {}).setdefault(connect.__func__, {}) if _can_be_key(connect.__self__) else {}
     if isinstance(connect, str):
         return _of_text(connect)
     return _of_objects.setdefault(connect, {}) if _can_be_key(connect) else {}

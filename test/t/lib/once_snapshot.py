@@ -10,7 +10,7 @@ from pathlib import Path
 
 import psycopg2
 
-from program import ok, same, until
+from program import Stage, ok, same, until
 from tap import Throwaway
 
 
@@ -89,6 +89,14 @@ class Snapshots:
             self.crash(lambda: (ask("SELECT pg_promote(true, 60)"),
                                 same(client.run(ask("SELECT ql3.ql3_new_request()")), "done", "a success that a promotion has lost halts no new request")))
         standby.stop()
+
+    def another_server_is_no_snapshot(self):
+        """One source of connections can lead to several servers, as with shards, whose databases have the same name."""
+        other = Stage(os.path.basename(self.stage.dir) + "_other")
+        client = LongLived(self, DATABASE=self.databases(self.stage, other))
+        client.run(self.request())
+        self.crash(lambda: same(client.run(self.request()), "done", "a success on another server halts nothing"))
+        other.stop()
 
     def a_test_reset(self):
         self.stage.ask("CREATE DATABASE test_shop")
