@@ -10,6 +10,7 @@
 #include "cli/base/log.hpp"
 #include "cli/queue_db/remote.hpp"
 #include "cli/setup/known_sources.hpp"
+#include "cli/setup/selection.hpp"
 #include "cli/setup/upgrade.hpp"
 #include "client/store_error.hpp"
 
@@ -36,11 +37,15 @@ std::vector<SourceName> reported_sources(Connection& connection, const SetupRequ
 
 ReportedKinds find_reported_kinds(Connection& connection, const SetupRequest& request) {
   ReportedKinds kinds;
-  for (const SourceName& source : reported_sources(connection, request))
-    kinds.known.insert(source.kind);
-  for (const presets::Queue& queue : presets::detect_queues(connection)) {
+  const std::vector<SourceName> sources = reported_sources(connection, request);
+  for (const SourceName& source : sources) kinds.known.insert(source.kind);
+  const std::vector<presets::Queue> detected = presets::detect_queues(connection);
+  std::vector<presets::Queue> queues = detected;
+  std::erase_if(queues, [](const presets::Queue& each) { return !each.has_columns; });
+  drop_unnamed_libraries(queues, detected, sources, request);
+  for (const presets::Queue& queue : queues) {
     const std::string& kind = queue.settings.kind;
-    if (!queue.has_columns || !is_reported_kind(request, kind)) continue;
+    if (!is_reported_kind(request, kind)) continue;
     if (!kinds.known.contains(kind)) {
       kinds.not_set_up.insert(kind);
     } else if (presets::changes_settings(request.queue, queue)) {
