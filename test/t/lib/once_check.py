@@ -65,8 +65,8 @@ class Checks:
         same((self.checking(request).ended(), self.state(request), self.proxy.orders), ("done_before", "succeeded", []),
              "it waits for no supervisor's delay, and survives lost replies")
 
-        self.stage.ask("CREATE ROLE limited LOGIN; SELECT ql3.ql3_grant('limited', 'runtime', '{dispatch}')")
-        limited = {"DATABASE": self.environment["DATABASE"] + " user=limited"}
+        self.stage.ask("CREATE ROLE checker LOGIN; SELECT ql3.ql3_grant('checker', 'runtime', '{dispatch}')")
+        limited = {"DATABASE": self.environment["DATABASE"] + " user=checker"}
         own, other = self.unknown_request(**limited), self.unknown_request()
         same([(self.checking(each, **limited).ended(), self.state(each)) for each in (own, other)], [("done_before", "succeeded"), ("unknown", "claimed")],
              "a limited role decides only its own attempts")
