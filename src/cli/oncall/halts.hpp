@@ -26,7 +26,7 @@ inline constexpr const char* halts_query =
     " pg_catalog.to_char(since AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') AS began,"
     " EXTRACT(epoch FROM pg_catalog.statement_timestamp() - since)::bigint AS age,"
     // The view has this column once the extension is updated.
-    " coalesce(pg_catalog.to_jsonb(h) ->> 'stops_new_requests', 'true')::boolean AS stops_all"
+    " coalesce(pg_catalog.to_jsonb(h) ->> 'stops_new_requests'::text, 'true')::boolean AS stops_all"
     " FROM ql3.dispatch_halted AS h ORDER BY halt IS NULL, since DESC, halt";
 
 // Every halt in force. Throws StoreError.
