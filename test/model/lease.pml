@@ -1,4 +1,4 @@
-/* The lease of `ql3 run` (docs/6-reference/run.md): one wrapped worker, a second wrapper that judges it, and
+/* The lease of `ql3 run` (docs/6-reference/lease.md): one wrapped worker, a second wrapper that judges it, and
  * the database. A tick is one renewal interval. Times are stored as ages.
  *
  * Requests and replies may be delayed or lost. The keeper may be stopped or killed. The database

@@ -1,4 +1,4 @@
-"""Random disturbances and deaths, checked against the rules in docs/6-reference/run.md."""
+"""Random disturbances and deaths, checked against the rules in docs/6-reference/presumed-dead.md and lease.md."""
 
 import os
 

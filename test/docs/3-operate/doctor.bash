@@ -2,4 +2,4 @@
 . "$SCENES/pg-boss.bash"
 
 protected_worker() { protected_shop "$first_job" && wrapped 1 && active 1 && worker_is_protected; }
-unprotected_worker() { node shop.mjs send "$second_job" && work 1 && active 2; }
+unprotected_worker() { protected_worker && node shop.mjs send "$second_job" && work 1 && active 2; }
