@@ -17,6 +17,9 @@ constexpr auto sampling_limit = std::chrono::seconds(30);
 // guess. Columns with the same doubt share one clause. A plain name is in lower case, without
 // separators. Without a waiting row, the defaults show one. In an empty table, only a column's name
 // can raise a doubt. No value of a row leaves the server.
+//
+// The counter, time and error of a retry are written when an attempt fails, so a requeue need not
+// reset them. Some fetches write them too, so they remain a doubt if every running row has a value.
 constexpr const char* comparison_expression = R"(
 WITH labels (status, waiting, running) AS (SELECT {1}::text, {2}::text, {3}::text),
 sample AS (
@@ -59,9 +62,11 @@ findings AS (
     WHEN plain ~ 'visib|lease|^vt$' THEN 'may hide a job until a time'
     WHEN plain ~ '^(num|n)?(attempts?|tries|retries|retrycount)$|version$'
       THEN 'may change at each attempt, and --fail-when may be needed'
+    WHEN plain ~ 'error|^next(retry|attempt)(at|time)$|^retry(at|after)$'
+         AND (running_rows = 0 OR r.set < running_rows) THEN NULL
     WHEN w.set = 0 AND adbin IS NULL AND NOT attnotnull THEN CASE
       WHEN r.set > 0 THEN 'is set in running rows, and in no sampled waiting row'
-      WHEN running_rows = 0 AND plain !~ '^(finished|completed|failed)at$|error|result'
+      WHEN running_rows = 0 AND plain !~ '^(finished|completed|failed)at$|result'
            AND (NOT is_empty
                 OR plain ~ 'node|host|own|work|runner|agent|executor|server|instance'
                 OR plain ~ 'assign|lock|token|pid$|by$|^start')
@@ -70,7 +75,9 @@ findings AS (
          AND (usual.value = ANY (in_running)) IS NOT TRUE
       THEN 'differs between waiting and running rows' END AS finding,
     CASE WHEN waiting = '' THEN type = 'boolean'::regtype OR plain ~ '.(status|state|phase)$'
-         ELSE is_empty AND plain ~ '^(num|n)?(attempts?|tries|retries|retrycount)$' END AS is_minor
+         WHEN plain !~ '^(num|n)?(attempts?|tries|retries|retrycount)$' THEN false
+         WHEN running_rows = 0 THEN is_empty OR plain ~ 'retr'
+         ELSE r.set < running_rows OR '0' = ANY (in_running) END AS is_minor
     FROM columns, labels, totals,
          LATERAL (SELECT count(v), count(DISTINCT v), min(v) FROM unnest(in_waiting) AS v)
            AS w (set, kinds, least),
