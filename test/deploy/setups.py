@@ -36,10 +36,17 @@ SETUP = ["setup", "--yes", "--wait"]
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 
+def section(heading):
+    return (ROOT / "docs/2-deploy/platforms.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
 def documented(heading, language):
     """The first block in that language under that heading."""
-    section = (ROOT / "docs/2-deploy/platforms.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.search(rf"^```{language}\n(.*?)^```", section, re.M | re.S)[1]
+    return re.search(rf"^```{language}\n(.*?)^```", section(heading), re.M | re.S)[1]
+
+
+def documented_commands(heading):
+    return re.findall(r"^    (docker .*)", section(heading), re.M)
 
 
 def write(path, text, mode=0o644):
