@@ -64,6 +64,22 @@ SELECT each('ALTER TABLE %s ADD COLUMN mark text NOT NULL DEFAULT ''here'', ADD 
 SELECT each('DO $do$ BEGIN ASSERT (SELECT coalesce(bool_and(mark = ''here'' AND upper_mark = ''HERE'' AND none IS NULL), true) FROM %s); END $do$');
 SELECT each('ALTER TABLE %s DROP COLUMN upper_mark, DROP COLUMN mark, DROP COLUMN none');
 
+-- A session keeps the predicates of partial indexes, except that of a dropped index, and one that calls a user's function.
+CREATE INDEX mine ON ql3.dispatches (item) WHERE state = 'unknown';
+\set n 41
+:dispatches
+DROP INDEX ql3.mine;
+CREATE INDEX mine ON ql3.dispatches (item) WHERE state <> 'unknown';
+\set n 42
+:dispatches
+:sound
+CREATE FUNCTION is_wanted(text) RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN $1 = '43i'; END $$;
+CREATE INDEX wanted ON ql3.dispatches (item) WHERE public.is_wanted(item);
+\set n 43
+:dispatches
+:sound
+DROP INDEX ql3.mine, ql3.wanted;
+
 -- Indexes on expressions, partial, of other kinds.
 CREATE FUNCTION shout(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN upper($1) || '!'; END $$;
 CREATE INDEX ON ql3.run_recovery_controls (public.shout(owner), state) WHERE state <> 'resolved';

@@ -1,6 +1,7 @@
 #include "pg/table/constraints.hpp"
 
 extern "C" {
+#include "nodes/makefuncs.h"
 #include "nodes/pathnodes.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/planmain.h"
@@ -22,6 +23,12 @@ struct text_constraint {
   char accepted[NAMEDATALEN];
 };
 
+// The predicate of a partial index, which cannot change while the index keeps its OID.
+struct index_predicate {
+  Oid index;
+  ExprState* condition;  // nullptr: left to the executor
+};
+
 struct compiled_constraints {
   Oid table;  // InvalidOid: the entry is unused or was invalidated
   MemoryContext memory;
@@ -29,6 +36,7 @@ struct compiled_constraints {
   text_constraint* on_text;
   int on_text_count;
   ExprState* others;
+  List* predicates;  // of index_predicate
 };
 
 constinit compiled_constraints constraint_cache[8]{};
@@ -40,8 +48,7 @@ void invalidate_constraints(Datum, Oid table) {
 
 // Only expressions of immutable built-in functions are cached. Others can change without an invalidation of the table,
 // or call ql3 again. Returns nullptr for those.
-Expr* plan_cacheable_constraint(const ConstrCheck& constraint) {
-  Node* const stored = static_cast<Node*>(stringToNode(constraint.ccbin));
+Expr* plan_cacheable(Node* stored) {
   // Not expression_planner_with_deps(): from PostgreSQL 19 on, it looks columns up in a range table that it lacks.
   PlannerInfo* const root = makeNode(PlannerInfo);
   root->glob = makeNode(PlannerGlobal);
@@ -66,7 +73,7 @@ void compile_constraints(compiled_constraints& entry, TupleDesc descriptor) {
   entry.on_text = static_cast<text_constraint*>(palloc(sizeof(text_constraint) * constraints->num_check));
   List* others = NIL;
   for (int at = 0; at < constraints->num_check; ++at) {
-    Expr* const expression = plan_cacheable_constraint(constraints->check[at]);
+    Expr* const expression = plan_cacheable(static_cast<Node*>(stringToNode(constraints->check[at].ccbin)));
     if (expression == nullptr) return;
     int const column = only_text_column(expression, descriptor);
     if (column < 0) others = lappend(others, expression);
@@ -127,6 +134,21 @@ bool satisfies_constraints(compiled_constraints& entry, TupleTableSlot* row, Exp
   return ExecCheck(entry.others, context);
 }
 
+// Dropping an index invalidates its table's entry, so an OID that is used again finds no former predicate.
+ExprState* cached_predicate(compiled_constraints& entry, Relation index, const IndexInfo& info) {
+  for (int at = 0; at < list_length(entry.predicates); ++at) {
+    const auto* const known = static_cast<const index_predicate*>(list_nth(entry.predicates, at));
+    if (known->index == RelationGetRelid(index)) return known->condition;
+  }
+  MemoryContext const before = MemoryContextSwitchTo(entry.memory);
+  Expr* const planned = plan_cacheable(static_cast<Node*>(copyObjectImpl(make_ands_explicit(info.ii_Predicate))));
+  ExprState* const condition = planned == nullptr ? nullptr : ExecInitQual(make_ands_implicit(planned), nullptr);
+  entry.predicates = lappend(entry.predicates,
+                             new (palloc(sizeof(index_predicate))) index_predicate{RelationGetRelid(index), condition});
+  MemoryContextSwitchTo(before);
+  return condition;
+}
+
 }  // namespace
 
 void enforce_constraints(ResultRelInfo* target, TupleTableSlot* row, EState* estate) {
@@ -134,6 +156,23 @@ void enforce_constraints(ResultRelInfo* target, TupleTableSlot* row, EState* est
   if (entry != nullptr && entry->is_usable && satisfies_constraints(*entry, row, GetPerTupleExprContext(estate)))
     return;
   ExecConstraints(target, row, estate);
+}
+
+void supply_index_predicates(ResultRelInfo* target) {
+  compiled_constraints* const entry = cached_constraints(target->ri_RelationDesc);
+  // Someone else's function in an index could write through ql3, and so free the entry while it is in use.
+  bool is_supplied = entry != nullptr;
+  for (int at = 0; at < target->ri_NumIndices && is_supplied; ++at) {
+    const IndexInfo& info = *target->ri_IndexRelationInfo[at];
+    is_supplied =
+        info.ii_Expressions == NIL &&
+        (info.ii_Predicate == NIL || cached_predicate(*entry, target->ri_IndexRelationDescs[at], info) != nullptr);
+  }
+  for (int at = 0; at < target->ri_NumIndices; ++at) {
+    IndexInfo& info = *target->ri_IndexRelationInfo[at];
+    if (info.ii_Predicate == NIL) continue;
+    info.ii_PredicateState = is_supplied ? cached_predicate(*entry, target->ri_IndexRelationDescs[at], info) : nullptr;
+  }
 }
 
 }  // namespace ql3::pg
