@@ -64,6 +64,7 @@ INSERT INTO changes (wanted, change) VALUES
   ('catalog: changed: function ql3.ql3_give_back%:ql3_renew_page%', 'UPDATE pg_proc SET prosrc = ''ql3_renew_page'' WHERE proname = ''ql3_give_back'''),
   ('catalog: changed: function ql3.ql3_observe(%owner regress_ql3_ready_other%', 'ALTER FUNCTION ql3.ql3_observe OWNER TO regress_ql3_ready_other'),
   ('catalog: unexpected: function ql3.mine()%', 'CREATE FUNCTION ql3.mine() RETURNS int LANGUAGE sql AS ''SELECT 1'''),
+  ('catalog: %unexpected: function public.ql3_park(text,text,bigint,text)%', 'ALTER FUNCTION ql3.ql3_park SET SCHEMA public'),
   -- triggers, rules, policies, what inherits
   ('catalog: changed: trigger ql3.audit_events.append_only %enabled D)', 'ALTER TABLE ql3.audit_events DISABLE TRIGGER append_only'),
   ('catalog: missing: trigger ql3.dispatch_confirmations.append_only', 'DROP TRIGGER append_only ON ql3.dispatch_confirmations'),
@@ -73,7 +74,9 @@ INSERT INTO changes (wanted, change) VALUES
   ('catalog: unexpected: policy ql3.dispatches.mine; changed: table ql3.dispatches %row security%', 'ALTER TABLE ql3.dispatches ENABLE ROW LEVEL SECURITY; CREATE POLICY mine ON ql3.dispatches USING (false)'),
   ('catalog: changed: table ql3.dispatches %forced%', 'ALTER TABLE ql3.dispatches FORCE ROW LEVEL SECURITY'),
   ('catalog: unexpected: child public.child of ql3.dispatches', 'CREATE TABLE public.child () INHERITS (ql3.dispatches)'),
+  ('catalog: unexpected: child ql3.dispatch_halts of public.parent', 'CREATE TABLE public.parent (); ALTER TABLE ql3.dispatch_halts INHERIT public.parent'),
   -- tables, sequences, views, types, schema, dump
+  ('catalog: %unexpected: column public.worker_checks.%', 'ALTER TABLE ql3.worker_checks SET SCHEMA public'),
   ('catalog: %changed: table ql3.recovery_pages %unlogged%', 'ALTER TABLE ql3.recovery_pages SET UNLOGGED'),
   ('catalog: %changed: table ql3.judgements %owner regress_ql3_ready_other%', 'ALTER TABLE ql3.judgements OWNER TO regress_ql3_ready_other'),
   ('catalog: unexpected: table ql3.mine', 'CREATE TABLE ql3.mine ()'),
@@ -129,6 +132,9 @@ INSERT INTO changes (wanted, change) VALUES
 SELECT n, wanted, said FROM changes, LATERAL (SELECT caught(change) OFFSET 0) AS c (said)
 WHERE ' | ' || said || ' | ' NOT LIKE '% | ' || wanted || ' | %' ORDER BY n;
 SELECT count(*) >= 80 FROM changes;
+-- The library names every privilege that this server has for a table.
+SELECT a.privilege_type FROM aclexplode(acldefault('r', 10)) AS a, caught('GRANT ALL ON ql3.dispatches TO PUBLIC') AS said
+WHERE said NOT LIKE '%PUBLIC has ' || a.privilege_type || ' on %';
 
 -- The same of ql3_ledger, where it is installed.
 SELECT count(*) > 100, count(*) FILTER (WHERE object IS NULL OR form IS NULL OR form ~ '[\n\t]') FROM ql3_catalog_form('ql3_ledger');

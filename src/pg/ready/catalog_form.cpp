@@ -1,198 +1,148 @@
 #include "pg/ready/catalog_form.hpp"
 
+#include <algorithm>
+
+#include "pg/ready/object_forms.hpp"
 #include "pg/server/arguments.hpp"
+#include "pg/server/extension.hpp"
 #include "pg/server/result_set.hpp"
-#include "pg/session/contract.hpp"
 #include "pg/session/session.hpp"
+
+extern "C" {
+#include "catalog/dependency.h"
+#include "catalog/pg_extension.h"
+}
 
 namespace ql3::pg {
 
 namespace {
 
-// Nothing here names a column that a supported major lacks, and no pg_get_*def() is taken as it is: those change
-// between majors. A row of NOT NULL in pg_constraint (18) is part of its column; a view of one relation is printed with
-// its alias before every column up to 15 and without later, so the alias goes; AT TIME ZONE is a call in 13; which
-// views and row types a view depends on differs. Left out on purpose: storage
-// parameters, tablespaces, statistics targets, comments, and rights (they have a check of their own). So are the
-// invalid indexes of a running or interrupted REINDEX CONCURRENTLY, which no query uses.
-// With a scope ($2), the planner drops what only views and other objects need. Planning is most of the cost.
-constinit statement catalog_form{R"sql(
-WITH ext AS (SELECT * FROM pg_extension WHERE extname = $1),
-     ns AS (SELECT * FROM pg_namespace WHERE nspname = $1),
-     member AS (
-       SELECT d.classid, d.objid FROM pg_depend AS d JOIN ext ON d.refobjid = ext.oid
-        WHERE d.refclassid = 'pg_extension'::regclass AND d.deptype = 'e'),
-     dumped AS (
-       SELECT u.rel, u.condition FROM ext, unnest(ext.extconfig, ext.extcondition) AS u (rel, condition)),
-     rel AS (
-       SELECT c.*, format('%s.%s', (SELECT nspname FROM pg_namespace WHERE oid = c.relnamespace), c.relname) AS called
-         FROM pg_class AS c
-        WHERE CASE WHEN $2 IS NULL
-                   THEN c.relnamespace = (SELECT oid FROM ns)
-                        OR c.oid IN (SELECT objid FROM member WHERE classid = 'pg_class'::regclass)
-                   ELSE c.oid = ANY (ARRAY(
-                          SELECT unnest(t.oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = t.oid))
-                            FROM pg_class AS t
-                           WHERE t.relnamespace = (SELECT oid FROM ns) AND t.relname = ANY ($2::name[]))) END
-          AND NOT (c.relkind = 'i' AND c.relname ~ '_cc(new|old)[0-9]*$'
-                   AND NOT (SELECT indisvalid FROM pg_index WHERE indexrelid = c.oid))),
-     proc AS (
-       SELECT p.* FROM pg_proc AS p
-        WHERE CASE WHEN $2 IS NULL
-                   THEN p.pronamespace = (SELECT oid FROM ns)
-                        OR p.oid IN (SELECT objid FROM member WHERE classid = 'pg_proc'::regclass)
-                   ELSE p.pronamespace = (SELECT oid FROM ns) AND p.proname = ANY ($2::name[]) END),
-     form (object, form) AS (
-  SELECT 'extension ' || $1, format('version %s%s', extversion, CASE WHEN extrelocatable THEN ' relocatable' END)
-    FROM ext
-  UNION ALL
-  SELECT 'schema ' || $1, concat_ws(' ', CASE WHEN ns.nspowner = ext.extowner THEN 'owned'
-                                           ELSE 'owner ' || pg_get_userbyid(ns.nspowner) END, m.word)
-    FROM ns, ext, LATERAL (SELECT CASE WHEN ('pg_namespace'::regclass, ns.oid) IN (SELECT classid, objid FROM member)
-                                       THEN 'member' ELSE 'not a member' END) AS m (word)
-  UNION ALL
-  SELECT format('%s %s', k.word, r.called),
-         concat_ws(' ', CASE WHEN r.relkind = 'i' THEN NULL WHEN r.relowner = ext.extowner THEN 'owned'
-                             ELSE 'owner ' || pg_get_userbyid(r.relowner) END,
-                   CASE WHEN r.relkind = 'i' THEN NULL
-                        WHEN (k.class, k.oid) IN (SELECT classid, objid FROM member) THEN 'member'
-                        ELSE 'not a member' END,
-                   CASE r.relpersistence WHEN 'u' THEN 'unlogged' WHEN 't' THEN 'temporary' END,
-                   'using ' || (SELECT amname FROM pg_am WHERE oid = r.relam),
-                   CASE WHEN r.relkind = 'r' AND r.relreplident <> 'd'
-                        THEN 'replica identity ' || r.relreplident::text END,
-                   CASE WHEN r.relrowsecurity THEN 'row security' END,
-                   CASE WHEN r.relforcerowsecurity THEN 'forced' END,
-                   CASE WHEN r.relispartition THEN 'partition' END,
-                   CASE WHEN 'security_barrier=true' = ANY (r.reloptions) THEN 'barrier' END,
-                   'of type ' || (SELECT format_type(nullif(r.reloftype, 0), NULL)),
-                   (SELECT 'dumped ' || coalesce(nullif(d.condition, ''), 'whole')
-                      FROM dumped AS d WHERE d.rel = r.oid),
-                   (SELECT format('%s start %s step %s from %s to %s%s', format_type(s.seqtypid, NULL), s.seqstart,
-                           s.seqincrement, s.seqmin, s.seqmax, CASE WHEN s.seqcycle THEN ' cycle' END)
-                      FROM pg_sequence AS s WHERE s.seqrelid = r.oid),
-                   (SELECT concat_ws(' ', 'on', x.indrelid::regclass, CASE WHEN x.indisunique THEN 'unique' END,
-                           '(' || (SELECT string_agg(concat_ws(' ', pg_get_indexdef(x.indexrelid, u.n::int, false),
-                                     (SELECT opcname FROM pg_opclass WHERE oid = u.class),
-                                     (SELECT collname FROM pg_collation WHERE oid = u.coll), nullif(u.option, 0)),
-                                     ', ' ORDER BY u.n)
-                                     FROM unnest(x.indclass, x.indcollation, x.indoption)
-                                            WITH ORDINALITY AS u (class, coll, option, n)) || ')',
-                           'where ' || pg_get_expr(x.indpred, x.indrelid),
-                           CASE WHEN NOT x.indisvalid THEN 'invalid' END,
-                           CASE WHEN NOT x.indisready THEN 'not ready' END,
-                           CASE WHEN NOT x.indimmediate THEN 'deferrable' END)
-                      FROM pg_index AS x WHERE x.indexrelid = r.oid),
-                   CASE WHEN $2 IS NULL AND r.relkind IN ('v', 'm') THEN (
-                     SELECT CASE WHEN single IS NULL THEN def
-                                 ELSE regexp_replace(def, '\m' || single || '[.]', '', 'g') END
-                       FROM (SELECT regexp_replace(pg_get_viewdef(r.oid, false),
-                                                   'timezone\((''\w+''::text), ([\w.]+)\)',
-                                                   '(\2 AT TIME ZONE \1)', 'g') AS def,
-                                    substring(pg_get_viewdef(r.oid, false) FROM
-                                      '(?:\sFROM [a-z0-9_]+[.][a-z0-9_]+|\)) ([a-z]+)'
-                                      '(?:\s+WHERE ' || repeat('(?:[^()]|\(', 12) || '[^()]*'
-                                      || repeat('\))*', 12) || ')?;$')
-                                      AS single) AS v) END,
-                   CASE WHEN $2 IS NULL AND r.relkind IN ('v', 'm') THEN (
-                     SELECT 'reads ' || string_agg(seen, ', ' ORDER BY seen COLLATE "C")
-                       FROM (SELECT DISTINCT pg_describe_object(d.refclassid, d.refobjid, d.refobjsubid) AS seen
-                               FROM pg_rewrite AS w
-                               JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = w.oid
-                              WHERE w.ev_class = r.oid AND d.deptype = 'n'
-                                AND NOT (d.refclassid = 'pg_class'::regclass
-                                         AND d.refobjid IN (SELECT c.oid FROM pg_class AS c
-                                                             WHERE c.oid = r.oid OR c.relkind = 'c'))) AS d)
-                   END)
-    FROM ext, rel AS r,
-         LATERAL (SELECT CASE r.relkind WHEN 'r' THEN 'table' WHEN 'v' THEN 'view' WHEN 'S' THEN 'sequence'
-                              WHEN 'i' THEN 'index' WHEN 'c' THEN 'type' WHEN 'm' THEN 'materialized view'
-                              WHEN 'f' THEN 'foreign table' ELSE 'relation' END,
-                         CASE r.relkind WHEN 'c' THEN 'pg_type' ELSE 'pg_class' END::regclass,
-                         CASE r.relkind WHEN 'c' THEN r.reltype ELSE r.oid END) AS k (word, class, oid)
-  UNION ALL
-  SELECT format('column %s.%s', r.called, a.attname),
-         concat_ws(' ', format_type(a.atttypid, a.atttypmod),
-                   (SELECT 'collate ' || collname FROM pg_collation AS l JOIN pg_type AS t ON t.oid = a.atttypid
-                     WHERE l.oid = a.attcollation AND l.oid <> t.typcollation),
-                   CASE WHEN a.attnotnull THEN 'not null' END,
-                   CASE a.attidentity WHEN 'd' THEN 'identity by default' WHEN 'a' THEN 'identity always' END,
-                   CASE WHEN a.attgenerated <> '' THEN 'generated' ELSE 'default' END || ' ' ||
-                     pg_get_expr(d.adbin, d.adrelid),
-                   'after ' || lag(a.attname) OVER (PARTITION BY r.oid ORDER BY a.attnum))
-    FROM rel AS r JOIN pg_attribute AS a ON a.attrelid = r.oid AND a.attnum > 0 AND NOT a.attisdropped
-    LEFT JOIN pg_attrdef AS d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
-   WHERE r.relkind IN ('r', 'v', 'm', 'f', 'c', 'p')
-  UNION ALL
-  SELECT format('constraint %s.%s', n.conrelid::regclass, n.conname),
-         concat_ws(' ', CASE n.contype WHEN 'c' THEN 'check' WHEN 'p' THEN 'primary key' WHEN 'u' THEN 'unique'
-                          WHEN 'f' THEN 'foreign key to ' || n.confrelid::regclass WHEN 'x' THEN 'exclusion'
-                          ELSE n.contype::text END,
-                   (SELECT format('(%s)', string_agg(a.attname, ', '
-                             ORDER BY CASE WHEN n.contype = 'c' THEN a.attnum ELSE k.n END))
-                      FROM unnest(n.conkey) WITH ORDINALITY AS k (attnum, n)
-                      JOIN pg_attribute AS a ON a.attrelid = n.conrelid AND a.attnum = k.attnum),
-                   pg_get_expr(n.conbin, n.conrelid),
-                   CASE WHEN n.condeferrable THEN 'deferrable' END, CASE WHEN n.condeferred THEN 'deferred' END,
-                   CASE WHEN NOT n.convalidated THEN 'not valid' END)
-    FROM pg_constraint AS n
-   WHERE (n.conrelid IN (SELECT oid FROM rel) OR n.confrelid IN (SELECT oid FROM rel)) AND n.contype NOT IN ('n', 't')
-  UNION ALL
-  SELECT 'function ' || p.oid::regprocedure,
-         concat_ws(' ', format('(%s)', pg_get_function_arguments(p.oid)),
-                   'returns ' || CASE WHEN p.proretset THEN 'setof ' ELSE '' END || format_type(p.prorettype, NULL),
-                   (SELECT lanname FROM pg_language WHERE oid = p.prolang),
-                   CASE WHEN p.prolang IN (SELECT oid FROM pg_language WHERE lanname = 'c')
-                        THEN format('%s:%s', p.probin, p.prosrc)
-                        ELSE 'body ' || encode(sha256(convert_to(p.prosrc, 'UTF8')), 'hex') END,
-                   CASE p.prokind WHEN 'f' THEN NULL ELSE 'kind ' || p.prokind::text END,
-                   CASE p.provolatile WHEN 'i' THEN 'immutable' WHEN 's' THEN 'stable' ELSE 'volatile' END,
-                   CASE WHEN p.proisstrict THEN 'strict' END,
-                   CASE WHEN p.prosecdef THEN 'security definer' ELSE 'security invoker' END,
-                   CASE WHEN p.proleakproof THEN 'leakproof' END, 'parallel ' || p.proparallel::text,
-                   'cost ' || p.procost, 'rows ' || nullif(p.prorows, 0),
-                   'support ' || nullif(p.prosupport::oid, 0)::regproc,
-                   (SELECT string_agg('set ' || s, ' ' ORDER BY s COLLATE "C") FROM unnest(p.proconfig) AS s),
-                   CASE WHEN p.proowner = ext.extowner THEN 'owned' ELSE 'owner ' || pg_get_userbyid(p.proowner) END,
-                   CASE WHEN ('pg_proc'::regclass, p.oid) IN (SELECT classid, objid FROM member) THEN 'member'
-                        ELSE 'not a member' END)
-    FROM ext, proc AS p
-  UNION ALL
-  SELECT format('trigger %s.%s', t.tgrelid::regclass, t.tgname),
-         concat_ws(' ', t.tgfoid::regprocedure, 'type', t.tgtype, 'enabled', t.tgenabled,
-                   'columns ' || nullif(t.tgattr::text, ''),
-                   CASE WHEN t.tgqual IS NOT NULL THEN 'conditional' END,
-                   CASE WHEN t.tgdeferrable THEN 'deferrable' END,
-                   nullif(encode(t.tgargs, 'escape'), ''))
-    FROM pg_trigger AS t WHERE t.tgrelid IN (SELECT oid FROM rel) AND NOT t.tgisinternal
-  UNION ALL
-  SELECT format('rule %s.%s', w.ev_class::regclass, w.rulename),
-         concat_ws(' ', 'event', w.ev_type, 'enabled', w.ev_enabled, CASE WHEN w.is_instead THEN 'instead' END)
-    FROM pg_rewrite AS w WHERE w.ev_class IN (SELECT oid FROM rel)
-  UNION ALL
-  SELECT format('policy %s.%s', p.polrelid::regclass, p.polname), 'command ' || p.polcmd::text
-    FROM pg_policy AS p WHERE p.polrelid IN (SELECT oid FROM rel)
-  UNION ALL
-  SELECT format('child %s of %s', i.inhrelid::regclass, i.inhparent::regclass), 'inherits'
-    FROM pg_inherits AS i WHERE i.inhparent IN (SELECT oid FROM rel) OR i.inhrelid IN (SELECT oid FROM rel)
-  UNION ALL
-  SELECT DISTINCT format('subscription of %s', s.srrelid::regclass), 'writes'
-    FROM pg_subscription_rel AS s WHERE s.srrelid IN (SELECT oid FROM rel)
-  UNION ALL
-  SELECT DISTINCT 'object ' || pg_describe_object(d.classid, d.objid, 0), NULL
-    FROM (SELECT d.classid, d.objid FROM pg_depend AS d JOIN ns ON d.refobjid = ns.oid
-           WHERE d.refclassid = 'pg_namespace'::regclass
-          UNION SELECT classid, objid FROM member) AS d
-   WHERE $2 IS NULL
-     AND d.classid NOT IN ('pg_class'::regclass, 'pg_proc'::regclass, 'pg_namespace'::regclass, 'pg_rewrite'::regclass,
-                           'pg_trigger'::regclass)
-     AND NOT EXISTS (SELECT FROM pg_type AS t WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid
-                        AND (t.typrelid <> 0 OR t.typelem <> 0)))
-SELECT object, trim(CASE WHEN strpos(form, E'\n') + strpos(form, E'\t') + strpos(form, '  ') > 0
-                         THEN regexp_replace(form, '\s+', ' ', 'g') ELSE coalesce(form, '') END)
-  FROM (SELECT * FROM form OFFSET 0) AS form ORDER BY object COLLATE "C"
+// The definitions of the views $1, and what they read. pg_get_viewdef() changes between majors: a view of one relation
+// is printed with its alias before every column up to 15 and without later, so the alias goes, and AT TIME ZONE is a
+// call in 13. Which views and row types a view depends on differs too.
+constinit statement view_definitions{R"sql(
+SELECT concat_ws(' ',
+         (SELECT CASE WHEN single IS NULL THEN def ELSE regexp_replace(def, '\m' || single || '[.]', '', 'g') END
+            FROM (SELECT regexp_replace(pg_get_viewdef(r.oid, false), 'timezone\((''\w+''::text), ([\w.]+)\)',
+                                        '(\2 AT TIME ZONE \1)', 'g') AS def,
+                         substring(pg_get_viewdef(r.oid, false) FROM
+                           '(?:\sFROM [a-z0-9_]+[.][a-z0-9_]+|\)) ([a-z]+)'
+                           '(?:\s+WHERE ' || repeat('(?:[^()]|\(', 12) || '[^()]*' || repeat('\))*', 12) || ')?;$')
+                           AS single) AS v),
+         (SELECT 'reads ' || string_agg(seen, ', ' ORDER BY seen COLLATE "C")
+            FROM (SELECT DISTINCT pg_describe_object(d.refclassid, d.refobjid, d.refobjsubid) AS seen
+                    FROM pg_rewrite AS w JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = w.oid
+                   WHERE w.ev_class = r.oid AND d.deptype = 'n'
+                     AND NOT (d.refclassid = 'pg_class'::regclass
+                              AND (d.refobjid = r.oid
+                                   OR (SELECT relkind = 'c' FROM pg_class WHERE oid = d.refobjid)))) AS d))
+  FROM unnest($1) WITH ORDINALITY AS r (oid, n) ORDER BY r.n
 )sql",
-                                 TEXTOID, TEXTARRAYOID};
+                                     OIDARRAYOID};
+
+// The objects of the schema and of the extension $1 that have no normal form.
+constinit statement other_objects{R"sql(
+SELECT DISTINCT concat('object ', pg_describe_object(d.classid, d.objid, 0))
+  FROM (SELECT d.classid, d.objid FROM pg_depend AS d JOIN pg_namespace AS n ON d.refobjid = n.oid
+         WHERE d.refclassid = 'pg_namespace'::regclass AND n.nspname = $1
+        UNION
+        SELECT d.classid, d.objid FROM pg_depend AS d JOIN pg_extension AS e ON d.refobjid = e.oid
+         WHERE d.refclassid = 'pg_extension'::regclass AND d.deptype = 'e' AND e.extname = $1) AS d
+ WHERE d.classid NOT IN ('pg_class'::regclass, 'pg_proc'::regclass, 'pg_namespace'::regclass, 'pg_rewrite'::regclass,
+                         'pg_trigger'::regclass)
+   AND NOT EXISTS (SELECT FROM pg_type AS t WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid
+                      AND (t.typrelid <> 0 OR t.typelem <> 0))
+)sql",
+                                  TEXTOID};
+
+constexpr catalog_key extension_by_name{ExtensionRelationId, ExtensionNameIndexId, Anum_pg_extension_extname};
+constexpr catalog_key indexes_of{IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid};
+constexpr catalog_key function_by_oid{ProcedureRelationId, ProcedureOidIndexId, Anum_pg_proc_oid};
+
+// These two run inside a leaf.
+
+// Returns the extension's schema, or InvalidOid.
+Oid describe_extension(form_reading& to, const char* name) {
+  each_catalog_row<FormData_pg_extension>(
+      to.snapshot, extension_by_name, CStringGetDatum(name), Datum(0), [&](const auto& found) {
+        to.extension = found->oid;
+        to.owner = found->extowner;
+        catalog_row<FormData_pg_extension> const kept{heap_copytuple(found.tuple), found.descriptor};
+        to.dumped = catalog_array(kept.value(Anum_pg_extension_extconfig, OIDARRAYOID), OIDOID);
+        to.conditions = catalog_array(kept.value(Anum_pg_extension_extcondition, TEXTARRAYOID), TEXTOID);
+        form_text form;
+        form.add("version", found.printed(Anum_pg_extension_extversion)).flag("relocatable", found->extrelocatable);
+        to.add(psprintf("extension %s", name), form.text());
+      });
+  Oid schema = InvalidOid;
+  if (!OidIsValid(to.extension)) return schema;
+  each_catalog_row<FormData_pg_namespace>(
+      to.snapshot, schema_by_name, CStringGetDatum(name), Datum(0), [&](const auto& found) {
+        schema = found->oid;
+        form_text form;
+        to.add(psprintf("schema %s", name),
+               to.add_belonging(form, found->nspowner, NamespaceRelationId, schema).text());
+      });
+  return schema;
+}
+
+// Without a scope, everything in the schema, and the extension's members in other schemas.
+void describe_objects(form_reading& to, Oid schema, object_scope scope) {
+  List* relations = NIL;
+  each_relation_in(to.snapshot, schema, scope, [&](const auto& relation) {
+    relations = lappend_oid(relations, relation->oid);
+    if (scope.empty()) return;
+    each_catalog_row<FormData_pg_index>(to.snapshot, indexes_of, relation->oid, [&](const auto& index) {
+      relations = lappend_oid(relations, index->indexrelid);
+    });
+  });
+  each_function_in(to.snapshot, schema, scope, [&](const auto& function) { describe_function(to, function); });
+  auto const add_member = [&](const catalog_row<FormData_pg_depend>& member) {
+    if (member->deptype != DEPENDENCY_EXTENSION) return;
+    if (member->classid == RelationRelationId) relations = list_append_unique_oid(relations, member->objid);
+    if (member->classid != ProcedureRelationId) return;
+    each_catalog_row<FormData_pg_proc>(to.snapshot, function_by_oid, member->objid, [&](const auto& function) {
+      if (function->pronamespace != schema) describe_function(to, function);
+    });
+  };
+  if (scope.empty())
+    each_catalog_row<FormData_pg_depend>(to.snapshot, dependents_of, ObjectIdGetDatum(ExtensionRelationId),
+                                         ObjectIdGetDatum(to.extension), add_member);
+  for (int at = 0; at < list_length(relations); ++at) describe_relation(to, list_nth_oid(relations, at));
+}
+
+void add_view_definitions(const form_reading& to) {
+  std::span<const view_line> const views = call([&] { return array_of<view_line>(to.views); });
+  if (views.empty()) return;
+  Datum const ids = call([&] {
+    ArrayBuildState* all = nullptr;
+    for (const view_line& each : views)
+      all = accumArrayResult(all, ObjectIdGetDatum(each.view), false, OIDOID, CurrentMemoryContext);
+    return makeArrayResult(all, CurrentMemoryContext);
+  });
+  rows const found = view_definitions.run_unprepared(params().add(ids));
+  for (int at = 0; at < found.size(); ++at) {
+    contract_line& line = *views[static_cast<std::size_t>(at)].line;
+    std::string_view const definition = keep_text(found.text(at, 1));
+    line.form = call([&] { return form_text().add(line.form.data()).add(definition.data()).text(); });
+  }
+}
+
+void add_other_objects(form_reading& to, std::string_view extension) {
+  rows const found = other_objects.run_unprepared(params().text(extension));
+  for (int at = 0; at < found.size(); ++at) {
+    std::string_view const object = keep_text(found.text(at, 1));
+    call([&] { to.add(object.data(), ""); });
+  }
+}
+
+// An inheritance is found from both of its tables, and a table can be in several subscriptions.
+std::span<const contract_line> in_order_without_repeats(const List* lines) {
+  std::span<contract_line> const all = call([&] { return array_of<contract_line>(lines); });
+  auto const both = [](const contract_line& line) { return std::pair(line.object, line.form); };
+  std::ranges::sort(all, {}, both);
+  return all.first(all.size() - std::ranges::unique(all, {}, both).size());
+}
 
 Datum catalog_form_rows(FunctionCallInfo fcinfo) {
   arguments const given(fcinfo);
@@ -206,11 +156,8 @@ Datum catalog_form_rows(FunctionCallInfo fcinfo) {
       [&](session& opened) {
         opened.unpin();
         opened.print_plainly();
-        {
-          rows const form = read_catalog_form(extension);
-          for (int at = 0; at < form.size(); ++at)
-            result_row().text(form.text(at, form_object)).text(form.text(at, form_text)).into_any(result);
-        }
+        for (const contract_line& line : read_catalog_form(extension))
+          result_row().text(line.object).text(line.form).into_any(result);
         opened.pin();
       },
       versions_may::differ);
@@ -219,8 +166,21 @@ Datum catalog_form_rows(FunctionCallInfo fcinfo) {
 
 }  // namespace
 
-rows read_catalog_form(std::string_view extension, object_scope scope) {
-  return catalog_form.run_unprepared(with_scope(params().text(extension), scope));
+std::span<const contract_line> read_catalog_form(std::string_view extension, object_scope scope) {
+  // The caller's privileges must not decide which names are printed with their schema.
+  as_extension_owner const now;
+  std::string_view const name = keep_text(extension);
+  form_reading read{.snapshot = fresh_snapshot()};
+  call([&] {
+    Oid const schema = describe_extension(read, name.data());
+    if (OidIsValid(read.extension)) describe_objects(read, schema, scope);
+  });
+  release_snapshot(read.snapshot);
+  if (scope.empty()) {
+    add_view_definitions(read);
+    add_other_objects(read, extension);
+  }
+  return in_order_without_repeats(read.lines);
 }
 
 }  // namespace ql3::pg

@@ -22,9 +22,4 @@ inline constexpr auto dispatch_objects = std::to_array<std::string_view>(
 inline constexpr auto dispatch_views = std::to_array<std::string_view>(
     {"dispatch_attempts", "dispatch_candidates", "dispatch_halted", "granted_profiles"});
 
-// Adds the names as a text array, or NULL for everything.
-inline params with_scope(params to, object_scope scope) {
-  return scope.empty() ? to.null() : to.add(text_array(scope));
-}
-
 }  // namespace ql3::pg
