@@ -225,20 +225,6 @@ TEST_F(DispatchTest, AnUnexpectedStateIsUnknown) {
   EXPECT_EQ(calls, 0);
 }
 
-TEST_F(DispatchTest, AConflictReportedByAnOldExtensionIsNoSuccess) {
-  store.on_claim = [](int) {
-    return ClaimAnswer{ClaimVerdict::concluded,
-                       "succeeded",
-                       "a new request uid; it was another \"action\"",
-                       {1, 1}};
-  };
-  const DispatchReport report = dispatch();
-  EXPECT_EQ(report.end, DispatchEnd::identity_conflict);
-  EXPECT_FALSE(report.what.has_value());
-  EXPECT_NE(report.detail.find("succeeded"), std::string::npos);
-  EXPECT_EQ(report.detail.find("request uid"), std::string::npos);
-}
-
 TEST_F(DispatchTest, ANestedNotSentDoesNotReleaseTheOuterItem) {
   Dispatcher dispatcher(store, extending, options, listener, clock);
   DispatchRequest inner = request;

@@ -25,10 +25,7 @@ class Result[T]:
     outcome: str | None = None
     detail: str | None = None
     value: T | None = None
-
-    @property
-    def omitted(self) -> str | None:
-        return vars(self).get("omitted")
+    omitted: str | None = None
 
     @property
     def status(self) -> Status:
@@ -38,10 +35,3 @@ class Result[T]:
     def succeeded(self) -> bool:
         """Whether the action succeeded, now or before."""
         return self.outcome == "succeeded"
-
-
-def with_omission[T](result: Result[T], reason: str | None) -> Result[T]:
-    """`omitted` is not a field, because programs compare and unpack results by the four fields of version 1.0.0."""
-    if reason:
-        vars(result)["omitted"] = reason
-    return result

@@ -7,9 +7,10 @@ import { encodeJson, escapeNonAscii } from "./encoding";
 import { describe } from "./errors";
 import { findLoss, PLACE } from "./snapshot";
 
+// The condition fails with an extension before 1.6.0, which lacks that function, and could report a conflict as a success.
 const CLAIM = {
   text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at), pg_catalog.pg_postmaster_start_time()
-           FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7)`,
+           FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7) WHERE pg_catalog.regproc 'ql3.ql3_dispatch_acknowledge' IS NOT NULL`,
   startsWork: true,
   isDurable: true,
 };
@@ -18,8 +19,6 @@ const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
 const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
 const SETTLE_WITH_PLACE = { ...SETTLE, text: SETTLE.text + PLACE };
 const REASSERT = { text: "SELECT ql3.ql3_dispatch_reassert($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
-
-const INVALID_PARAMETER_VALUE = "22023";
 
 /** `interrupted` is an unknown outcome of an action that may still be running. */
 export type Outcome = "succeeded" | "failed" | "unknown" | "not_sent" | "interrupted";
@@ -99,8 +98,6 @@ export class Attempt {
       try {
         return await this.#store(outcome, detail);
       } catch (error) {
-        // An extension before 1.6.0 would let a probe check `unknown` at once, so the caller stays silent.
-        if (outcome === "interrupted" && sqlstateOf(error) === INVALID_PARAMETER_VALUE) return;
         if (sqlstateOf(error)?.startsWith("22") && escapeNonAscii(detail) !== detail) {
           // Every database encoding can store ASCII.
           detail = outcome === "succeeded" ? encodeJson(detail) : escapeNonAscii(detail);

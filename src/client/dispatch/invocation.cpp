@@ -28,14 +28,6 @@ DispatchReport report_of(DispatchEnd end, std::string detail) {
 }
 
 DispatchReport report_of_concluded(const ClaimAnswer& answer) {
-  // libql3 does not check the extension's version, and 1.0.0 reports a conflict only in this text.
-  if (answer.detail.find("; it was another ") != std::string::npos) {
-    return report_of(
-        DispatchEnd::identity_conflict,
-        fmt::format(
-            "the item is recorded with another action or other arguments; its stored state is {}",
-            answer.state));
-  }
   const std::optional<outcome> stored = parse_outcome(answer.state);
   if (!is_definite(stored)) {
     return report_of(DispatchEnd::left,

@@ -62,7 +62,7 @@ class AsyncPsycopgPool:
         self.pool = pool
 
     async def borrow(self, timeout: float) -> Loan | None:
-        if getattr(self.pool, "_pool", None) and not getattr(self.pool, "_check", None):
+        if self.pool.get_stats()["pool_available"] and not getattr(self.pool, "_check", None):
             return await self._get(timeout)  # An idle connection is ready.
         return await acquire_within_async(lambda: self._get(timeout), timeout)
 

@@ -1,4 +1,7 @@
-"""Adapters for synchronous pools. `borrow` returns None on timeout; `open_spare` connects outside the pool."""
+"""Adapters for synchronous pools. `borrow` returns None on timeout; `open_spare` connects outside the pool.
+
+The private attributes that the adapters read have no public form.
+"""
 
 import importlib
 import time
