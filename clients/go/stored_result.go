@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -37,20 +38,27 @@ func encodeMarshalled(text []byte, err error) string {
 	if err != nil {
 		return omittedPrefix + "not_json"
 	}
-	var ascii strings.Builder
-	for _, r := range string(text) {
-		if r < utf8.RuneSelf {
-			ascii.WriteRune(r)
-		} else {
-			for _, unit := range utf16.AppendRune(nil, r) {
-				fmt.Fprintf(&ascii, `\u%04x`, unit)
-			}
+	if len(text) <= MaxResultBytes {
+		text = escapeNonASCII(text)
+	}
+	if len(text) > MaxResultBytes {
+		return omittedPrefix + "too_large"
+	}
+	return jsonPrefix + string(text)
+}
+
+func escapeNonASCII(text []byte) (ascii []byte) {
+	for {
+		at := slices.IndexFunc(text, func(b byte) bool { return b >= utf8.RuneSelf })
+		if at < 0 {
+			return append(ascii, text...)
 		}
-		if ascii.Len() > MaxResultBytes {
-			return omittedPrefix + "too_large"
+		r, size := utf8.DecodeRune(text[at:])
+		ascii, text = append(ascii, text[:at]...), text[at+size:]
+		for _, unit := range utf16.AppendRune(nil, r) {
+			ascii = fmt.Appendf(ascii, `\u%04x`, unit)
 		}
 	}
-	return jsonPrefix + ascii.String()
 }
 
 // decodeText returns a stored string as it was, and any other value as JSON text.
@@ -64,12 +72,16 @@ func decodeText(stored string) (text, omitted string) {
 		return stored, "truncated"
 	case !isJSON:
 		return stored, ""
-	case !json.Valid([]byte(document)): // version 1.0.0 of the extension cuts every detail
-		return "", "truncated"
-	case json.Unmarshal([]byte(document), &text) == nil:
+	case (document == "null" || strings.HasPrefix(document, `"`)) && json.Unmarshal([]byte(document), &text) == nil:
 		return text, ""
 	}
 	return document, ""
+}
+
+// isCut recognizes a result that version 1.0.0 of the extension has stored only in part.
+func isCut(stored string) bool {
+	document, isJSON := strings.CutPrefix(stored, jsonPrefix)
+	return isJSON && !json.Valid([]byte(document))
 }
 
 func decodeJSON(stored string, into any) error {

@@ -22,6 +22,7 @@ OMITTED_PREFIX = "ql3:omitted:"
 MAX_RESULT_BYTES = 256 * 1024
 MAX_TEXT_BYTES = 2044  # The server cuts plain text at the last character boundary within 2,048 bytes.
 
+_SCALARS = frozenset((type(None), str, int, float, bool))  # A call for each of these would double the cost of a large result.
 _serialize = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
 
@@ -44,13 +45,14 @@ def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
     """Reduces a value to JSON's types. With `canonical`, equal decimals and equal instants get the same form."""
     if value is None or isinstance(value, (str, int, float)):
         return value
-    if isinstance(value, Mapping):
-        converted = {_convert(key, canonical, in_model): _convert(each, canonical, in_model) for key, each in value.items()}
+    if isinstance(value, (dict, Mapping)):
+        converted = {key if type(key) is str else _convert(key, canonical, in_model):
+                     each if type(each) in _SCALARS else _convert(each, canonical, in_model) for key, each in value.items()}
         if len(converted) != len(value):
             raise ValueError("two keys of a mapping have the same JSON encoding")
         return converted
     if isinstance(value, (list, tuple)):
-        return [_convert(each, canonical, in_model) for each in value]
+        return [each if type(each) in _SCALARS else _convert(each, canonical, in_model) for each in value]
     if isinstance(value, Set):
         return sorted((_convert(each, canonical, in_model) for each in value), key=_serialize)
     if isinstance(value, enum.Enum):
