@@ -35,6 +35,13 @@ type success struct {
 // successes has the latest success for each start time of a server.
 type successes struct{ sync.Map }
 
+func (s *successes) isEmpty() bool {
+	for range s.Range {
+		return false
+	}
+	return true
+}
+
 func (s *successes) latest(started string) (success, bool) {
 	found, _ := s.Load(started)
 	stored, isKnown := found.(success)

@@ -7,13 +7,14 @@ import { encodeJson, escapeNonAscii } from "./encoding";
 import { describe } from "./errors";
 import { findLoss, PLACE } from "./snapshot";
 
-// The condition fails with an extension before 1.6.0, which lacks that function, and could report a conflict as a success.
 const CLAIM = {
   text: `SELECT verdict, state, detail, EXTRACT(epoch FROM pg_catalog.clock_timestamp() - claimed_at), pg_catalog.pg_postmaster_start_time()
-           FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7) WHERE pg_catalog.regproc 'ql3.ql3_dispatch_acknowledge' IS NOT NULL`,
+           FROM ql3.ql3_dispatch_claim($1, $2, $3, $4, $5, $6, $7)`,
   startsWork: true,
   isDurable: true,
 };
+// Added until the first success. It fails with an extension before 1.6.0, which could report a conflict as a success.
+const GUARDED_CLAIM = { ...CLAIM, text: `${CLAIM.text} WHERE pg_catalog.regproc 'ql3.ql3_dispatch_acknowledge' IS NOT NULL` };
 const PERMIT = { text: "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4, $5)", isDurable: true };
 const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
 const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
@@ -48,8 +49,9 @@ export class Attempt {
 
   async claim(until: number): Promise<Row> {
     const { database, key, identity, observeAfterMs, signal } = this.call;
+    const claim = database.successes.size > 0 ? CLAIM : GUARDED_CLAIM;
     try {
-      const [row = []] = await database.retry(CLAIM, [...key, ...identity, ...this.#holder, `${observeAfterMs} ms`], until, signal);
+      const [row = []] = await database.retry(claim, [...key, ...identity, ...this.#holder, `${observeAfterMs} ms`], until, signal);
       this.#claim = { started: String(row[4]), claimed: performance.now() };
       if (row[0] === "recorded") this.loss = await findLoss(database, this.#claim.started, until, signal);
       return row;
