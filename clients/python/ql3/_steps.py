@@ -13,7 +13,8 @@ type Step = Query | float  # a float is a pause in seconds
 type Steps[T] = Generator[Step, Any, T]
 
 
-def run[T](steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[], bool] = lambda: False) -> T:
+def run[T](steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable[[], bool] = lambda: False,
+           pause: Callable[[float], None] = time.sleep) -> T:
     try:
         step = next(steps)
         while not cancelled():
@@ -22,7 +23,7 @@ def run[T](steps: Steps[T], execute: Callable[[Query], Row], cancelled: Callable
                 if isinstance(step, Query):
                     row = execute(step)
                 else:
-                    time.sleep(step)
+                    pause(step)
             except Exception as error:
                 step = steps.throw(error)
             else:

@@ -1,4 +1,4 @@
-"""A connection that is borrowed for one statement."""
+"""A connection that is borrowed, and its use for one statement."""
 
 import concurrent.futures
 import contextlib

@@ -1,19 +1,22 @@
 """Chooses the connection for each statement of one call.
 
 A pool can be unusable just when an outcome must be stored: its connections are all held by the callers of once(), they
-died in a failover, or it was closed at shutdown. Statements then take turns on one spare connection outside the pool.
+died in a failover, it was closed at shutdown, or it belongs to a parent process. Statements then take turns on one spare
+connection outside the pool.
 """
 
 import asyncio
 import concurrent.futures
+import contextlib
 import math
+import os
 import threading
 import time
 import weakref
 from collections.abc import Callable
 from typing import Any
 
-from .._background import after_fork, clock
+from .._background import after_fork, clock, log
 from .async_pools import AsyncPool, acquire_within_async
 from .loan import Loan, acquire_within, use, use_async
 from .pools import Pool, is_unavailable
@@ -33,15 +36,44 @@ def _required(loan: Loan | None, query: Query) -> Loan:
     return loan
 
 
+class Session:
+    """A new connection for the statements that follow each other without a pause, because a login costs more than they do."""
+
+    def __init__(self, connect: Callable[[], Loan]):
+        self._connect = connect
+        self._loan: Loan | None = None
+
+    def execute(self, query: Query) -> Row:
+        until = clock() + query.timeout
+        self._loan = self._loan or _required(acquire_within(self._connect, query.timeout), query)
+        return use(Loan(self._loan.connection, self._after_statement), query, until)
+
+    def _after_statement(self, discarded: bool) -> None:
+        if discarded:
+            self.close(discarded)
+
+    def pause(self, seconds: float) -> None:
+        self.close()
+        time.sleep(seconds)
+
+    def close(self, discarded: bool = False) -> None:
+        loan, self._loan = self._loan, None
+        if loan:
+            loan.release(discarded)
+
+
 class Unpooled:
-    """Opens a connection for each statement."""
+    """Keeps no connection between sessions. Idle ones in many processes would lock the application out of its database."""
 
     def __init__(self, connect: Callable[[], Loan]):
         self._connect = connect
 
+    def session(self) -> contextlib.closing[Session]:
+        return contextlib.closing(Session(self._connect))
+
     def execute(self, query: Query) -> Row:
-        until = clock() + query.timeout
-        return use(_required(acquire_within(self._connect, query.timeout), query), query, until)
+        with self.session() as session:
+            return session.execute(query)
 
 
 class _PoolState:
@@ -51,16 +83,31 @@ class _PoolState:
         self.spare = threading.Lock()
         self.detached = threading.Lock()  # for threads beside an event loop, which may stop while it holds `spare`
         self.last_checkout = self.last_spare = -math.inf
+        self.has_warned = False
 
 
 _states: weakref.WeakKeyDictionary[Any, _PoolState] = weakref.WeakKeyDictionary()
 after_fork(_states.clear)
+_owners: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
+
+
+def owner_of(pool: Any) -> int:
+    """The first process in which once() has seen the pool open. If a child shared its sockets, it could read another caller's permit."""
+    return os.getpid() if getattr(pool, "closed", False) else _owners.setdefault(pool, os.getpid())
 
 
 class _Route:
     def __init__(self, pool: Any):
         self._state = _states.get(pool) or _states.setdefault(pool, _PoolState())
         self._prefer_spare = False
+
+    def _may_borrow(self, pool: Any, query: Query) -> bool:
+        if owner_of(pool) == os.getpid():
+            return not self._is_queued_for_spare(query)
+        if not self._state.has_warned:
+            self._state.has_warned = True
+            log.warning("the pool was opened before this process was forked, so each statement needs a new connection; open it after the fork")
+        return False
 
     def _take_spare(self) -> bool:
         taken = self._prefer_spare and self._state.spare.acquire(blocking=False)
@@ -105,7 +152,7 @@ class Pooled(_Route):
     def _borrow(self, query: Query) -> Loan | None:
         loan = None
         try:
-            if not self._is_queued_for_spare(query):
+            if self._may_borrow(self._pool.pool, query):
                 loan = self._pool.borrow(_patience(query))
         except Exception as error:
             if not is_unavailable(error):
@@ -141,7 +188,7 @@ class AsyncPooled(_Route):
     async def _borrow(self, query: Query) -> Loan | None:
         loan = None
         try:
-            if not self._is_queued_for_spare(query):
+            if self._may_borrow(self._pool.pool, query):
                 loan = await self._pool.borrow(_patience(query))
         except Exception as error:
             if not is_unavailable(error):
