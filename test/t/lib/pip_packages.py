@@ -22,8 +22,12 @@ def install(name, *requirements):
     return str(target)
 
 
-def use_application_libraries():
-    """Makes the libraries that the Python client supports importable."""
-    sys.path[:0] = [f"{ROOT}/clients/python", OTHER_VERSIONS or install(
+def application_libraries():
+    """The directory of the libraries that the Python client supports."""
+    return OTHER_VERSIONS or install(
         "once-libraries", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "sqlalchemy[asyncio]==2.1.11", "asyncpg==0.32.0",
-        "django==6.1.4", "starlette==1.11.2", "pydantic==2.14.4")]
+        "django==6.1.4", "starlette==1.11.2", "pydantic==2.14.4")
+
+
+def use_application_libraries():
+    sys.path[:0] = [f"{ROOT}/clients/python", application_libraries()]
