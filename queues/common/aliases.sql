@@ -74,7 +74,7 @@ BEGIN
   RETURN ql3_home.requeue(judged_id, judged_run, judged_lost_at, verdict, evidence);
 END $$;
 
--- Release 1.1.0 reads the revision and the settings from the alias.
+-- A repair reads the revision and the settings from the alias, if ql3's own schema has been dropped.
 DO $$
 BEGIN
   EXECUTE format('COMMENT ON FUNCTION %s(text, text, timestamptz, text, jsonb) IS %L', 'ql3_queue.requeue',

@@ -51,7 +51,7 @@ CREATE TABLE IF NOT EXISTS ql3_home.incarnations (
 
   -- See children.sql.
   child_exited_at timestamptz,  -- the last report that can be evidence
-  -- A wrapper of release 1.5.0 reports instead when a program has replaced its worker.
+  -- Only wrappers of release 1.5.0 wrote these two. A logical subscriber is upgraded first, and still needs them.
   restarter       text,
   replaced_at     timestamptz,
 

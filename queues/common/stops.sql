@@ -374,7 +374,7 @@ BEGIN
   END IF;
   CASE call ->> 'action'
     WHEN 'overdue' THEN
-      RETURN ql3_home.upkeep(call);
+      RETURN ql3_home.upkeep();
     WHEN 'progress' THEN
       RETURN jsonb_build_object('result', ql3_home.stop_progress((call ->> 'request')::uuid));
     WHEN 'check', 'request', 'automatic' THEN

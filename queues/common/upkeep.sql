@@ -1,7 +1,7 @@
--- What a supervisor of any release asks of requeue_stop every few seconds; see stops.sql. That ends recovery
+-- What a supervisor asks of requeue_stop every few seconds; see stops.sql. That ends recovery
 -- by the wrappers, and prunes. The result lists calls of requeue_stop, and the caller makes the first one
 -- whose job is not parked.
-CREATE OR REPLACE FUNCTION ql3_home.upkeep(call jsonb) RETURNS jsonb
+CREATE OR REPLACE FUNCTION ql3_home.upkeep() RETURNS jsonb
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   -- Other callers of ql3_stop_overdue expect NULL unless a stop is due.
@@ -21,8 +21,6 @@ BEGIN
   IF random() < 0.01 THEN
     PERFORM ql3_home.prune_takes();
   END IF;
-  -- A supervisor before 1.4.0 audits no restart.
   RETURN overdue || CASE WHEN has_more AND repeats THEN '[{"id": "", "prune_more": true}]'::jsonb
-                         WHEN ql3_home.stall_limit() IS NOT NULL AND call ? 'audits_restarts'
-                         THEN '[{"id": "", "time_stalls": true}]' ELSE '[]' END;
+                         WHEN ql3_home.stall_limit() IS NOT NULL THEN '[{"id": "", "time_stalls": true}]' ELSE '[]' END;
 END $$;

@@ -54,7 +54,9 @@ DROP FUNCTION IF EXISTS ql3_home.count_death(text, boolean),
                         ql3_home.count_death(text, boolean, text);
 DROP FUNCTION IF EXISTS ql3_home.incarnation_crowding(text, text[], timestamptz[]),
                         ql3_home.incarnation_evict(text, text[], timestamptz[], boolean);
-DROP FUNCTION IF EXISTS ql3_home.incarnation_presume(text, integer[], text[], timestamptz[], boolean);
+DROP FUNCTION IF EXISTS ql3_home.incarnation_presume(text, integer[], text[], timestamptz[], boolean),
+                        ql3_home.incarnation_presume(text, integer[], text[], timestamptz[], boolean, boolean);
+DROP FUNCTION IF EXISTS ql3_home.upkeep(jsonb);
 DROP FUNCTION IF EXISTS ql3_home.owner_schemas();
 DROP FUNCTION IF EXISTS ql3_home.postponed_notes(jsonb);
 DROP FUNCTION IF EXISTS ql3_home.spread_offset(bigint),

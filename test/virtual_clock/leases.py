@@ -207,12 +207,3 @@ def pruning_keeps_needed_reports(world, report, *arguments):
     world.rows(f"SELECT {HOME}_incarnation_prune()")
     kept = world.rows(f"SELECT count(*) FROM (SELECT FROM {HOME}_child_exits UNION ALL SELECT FROM {HOME}_lost_candidates) AS kept")
     assert (world.state(1), kept) == ("child_missing", [(1,)]), "only the report that concerns no job is deleted"
-
-
-@case()
-def wrapper_of_1_5_0_reports_a_restarter(world):
-    host = world.start().take(1)
-    world.wait(5)
-    host.call("restarter", "supervisord", 1000)
-    host.take(2)
-    assert (world.state(1), world.state(2)) == ("child_missing", "running"), "the earlier job is in doubt"

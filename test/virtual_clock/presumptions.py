@@ -411,8 +411,11 @@ def witness_was_held_up(world):
 # Full servers
 
 @row
-def old_witness_at_connection_limit(world, cast):
-    scene = cast(peer={"is_old": True}).with_witness()
+def pooled_witness_at_connection_limit(world, cast):
+    """Its test connections succeed, because the pooler needs no new session for them."""
+    scene = cast(peer={"route": "pooler"}).with_witness()
+    for peer in scene.peers:
+        peer.obstacle = lambda: None
     scene.victim.lose_sessions()
     world.fill()
     scene.expect_unharmed(45)

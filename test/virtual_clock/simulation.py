@@ -32,20 +32,19 @@ class Host:
     habit: the worker "polls", "sleeps" between statements, or "locks" in an open transaction.
     route: "direct", "proxy" or "pooler".
     patience: --presume-dead, with --presume-closed. Without it, `freezes` chooses between the lease and --no-freeze.
-    is_old: the wrapper is of release 1.3.0, and makes no test connections.
 
     Every third wrapper is of release 1.6.0, and has no quiet renewal.
     """
 
-    def __init__(self, world, habit="polls", route="direct", patience=T, freezes=False, is_old=False, pool=1):
+    def __init__(self, world, habit="polls", route="direct", patience=T, freezes=False, pool=1):
         self.world, self.habit, self.route, self.pool = world, habit, route, pool
-        self.patience, self.freezes, self.is_old = patience, freezes, is_old
+        self.patience, self.freezes = patience, freezes
         self.tag = f"ql3:{len(world.hosts):016x}"
         self.session, self.worker_sessions, self.writer = None, [], None
         self.refusal = self.failed_test = self.witness_at = self.idle_since = self.reported_at = None
         self.is_paused = self.is_killed = self.reconnected = False
         self.due, self.failures, self.retest_at = world.now + world.chance.random(), 0, 0
-        self.has_quiet = not is_old and len(world.hosts) % 3 != 2
+        self.has_quiet = len(world.hosts) % 3 != 2
         self.is_quiet = self.is_witness = self.keeps_turn = False
         self.stops = []  # each as (time, job or queue, seconds of grace)
         world.hosts.append(self)
@@ -147,14 +146,14 @@ class Host:
         if world.has_stops:
             self.take_stops()
         needs_entry = (self.is_witness or self.witness_at) and self.take_turn()
-        if not self.is_old and (needs_entry or self.failed_test and world.now > self.retest_at):
+        if needs_entry or self.failed_test and world.now > self.retest_at:
             self.failed_test, self.retest_at = self.obstacle(), world.now + 30
             self.call("entry", self.failed_test)
         if result == "release":
             self.release()
 
     def take_turn(self):
-        [(wait_ms, needs_entry, _)] = [(*self.call("witness")[0], False, None)] if self.is_old else self.call("turn", True)
+        [(wait_ms, needs_entry, _)] = self.call("turn", True)
         self.witness_at = self.world.now + max(wait_ms / 1000, 0.25) if wait_ms is not None and wait_ms < 2000 else None
         self.due = self.witness_at or self.due
         return needs_entry
@@ -289,7 +288,7 @@ class World:
             self.recover()
         if self.has_stops and self.now >= self.poll_at:
             self.poll_at = self.now + 2
-            for entry in self.stop_call("overdue", audits_restarts=True)[:1]:
+            for entry in self.stop_call("overdue")[:1]:
                 self.stop_call("automatic", entry)
 
     # Time

@@ -14,7 +14,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
           AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE') AS is_trusted,
        c.oid,
        '_incarnation_stop' = ANY (suffixes) AS has_stops,
-       '_incarnation_witness' = ANY (suffixes) AS can_presume,
+       '_incarnation_attend' = ANY (suffixes) AS can_presume,
        c.reltuples > 10000 AS is_crowded,
        {} AS catalog_mark,
        '_tag_in' = ANY (suffixes) AS reads_names,
@@ -31,7 +31,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
        SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
-         FROM (VALUES ('_incarnation_stop'), ('_incarnation_witness'), ('_tag_in'),
+         FROM (VALUES ('_incarnation_stop'), ('_incarnation_attend'), ('_tag_in'),
                       ('_incarnation_shutdown'), ('_incarnation_fenced'), ('_incarnation_recover'),
                       ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle'),
                       ('_incarnation_took'), ('_incarnation_leftovers'), ('_incarnation_spare')) AS wanted (suffix)
