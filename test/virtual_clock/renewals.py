@@ -32,15 +32,37 @@ def change_needs_the_other_calls(world, change):
 
 
 @case()
-def wrapper_without_a_lease_expires_one(world):
-    world.start()
+def turn_is_quiet_unless_a_wrapper_is_late(world):
+    host, other = (world.start(patience=T, route="proxy") for _ in range(2))
+    clock = f"SELECT extract(epoch FROM clock)::float8 FROM {HOME}_witness_turns"
+    host.has_quiet = other.has_quiet = True
+    world.wait(5)
+    [(before,)] = world.rows(clock)
+    assert world.wait(10, lambda: not (host.is_quiet and other.is_quiet)) >= 10, "every renewal is quiet"
+    assert 8 <= world.rows(clock)[0][0] - before <= 12, "and the route's clock runs"
+    other.pause()
+    assert world.wait(10, lambda: host.is_witness) <= 5.5, "a late wrapper gets its witness"
+
+
+@case()
+def closed_session_gets_a_witness_at_once(world):
+    host, other = (world.start(patience=T) for _ in range(2))
+    world.wait(5, lambda: other.reported_at == world.now)
+    other.vanish()
+    assert world.wait(10, lambda: other.column("closed_clock") is not None) < 3, "before its renewal is late"
+    assert host.is_witness, "by the other wrapper"
+
+
+@case(variants=[(None,), (T,)])
+def wrapper_without_a_lease_expires_one(world, patience):
+    world.start(patience=patience)
     world.start(freezes=True).take(1).vanish()
     assert world.wait(60, lambda: world.status(1) == "queued") < 25, "it notices the lease"
 
 
-@case()
-def quiet_wrapper_releases_an_exit(world):
-    world.start()
+@case(variants=[(None,), (T,)])
+def quiet_wrapper_releases_an_exit(world, patience):
+    world.start(patience=patience)
     victim = world.start().take(1)
     victim.call("exit", 9)
     victim.vanish()

@@ -204,17 +204,20 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
   return renewals;
 }
 
-bool Registry::renew_quietly(TableGroup tables, const RenewalTerms& terms) {
+std::vector<bool> Registry::renew_quietly(TableGroup tables, const RenewalTerms& terms) {
   std::string statement;
   for (const IncarnationTable& table : tables) {
     const std::string prefix = table.name.substr(0, table.name.size() - 1);
-    statement += statement.empty() ? fmt::format("SELECT {}_catalog(),", prefix) : " AND";
-    statement += fmt::format(" {}_quiet($1::text, {}::interval, {}, {})", prefix,
+    if (statement.empty()) statement = fmt::format("SELECT {}_catalog()", prefix);
+    statement += fmt::format(", {}_quiet($1::text, {}::interval, {}, {})", prefix,
                              patience_of(terms), terms.end_is_sign, terms.tag_seen);
   }
   const Result result = query(statement, {launch_.self.tag});
   seen_catalog_ = result.text(0, 0);
-  return result.text(0, 1) == "t";
+  std::vector<bool> renewed(tables.size());
+  for (std::size_t at = 0; at < tables.size(); ++at)
+    renewed[at] = result.text(0, static_cast<int>(at) + 1) == "t";
+  return renewed;
 }
 
 void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_for,

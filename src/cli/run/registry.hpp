@@ -147,8 +147,8 @@ class Registry {
   virtual Route enroll(const std::string& table, const Incarnation& incarnation);
   // One for each table, in order.
   virtual std::vector<Renewal> renew(TableGroup tables, const RenewalTerms& terms);
-  // See queues/common/renewal.sql. If it returns false, renew() must follow.
-  bool renew_quietly(TableGroup tables, const RenewalTerms& terms);
+  // See queues/common/renewal.sql. For each table that gets false, renew() must follow.
+  std::vector<bool> renew_quietly(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
   void report_candidates(TableGroup tables, std::span<const LostCandidate> lost);
