@@ -20,7 +20,9 @@ namespace {
 constexpr char claim_statement[] =
     "SELECT verdict, state, detail, " QL3_LOG_PLACE
     " FROM ql3.ql3_dispatch_claim($1::text, $2::text, $3::text, $4::jsonb, $5::text, $6::uuid,"
-    " $7::interval)";
+    " $7::interval)"
+    // Fails with an extension before 1.6.0, which could report a conflict as a success.
+    " WHERE pg_catalog.regproc 'ql3.ql3_dispatch_acknowledge' IS NOT NULL";
 
 constexpr char look_statement[] = "SELECT " QL3_LOG_PLACE;
 

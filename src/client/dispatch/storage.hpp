@@ -25,7 +25,7 @@ class OutcomeStorage {
                                           const OneTimeId& permit, std::stop_token stop);
 
   // Stores that the call was left while it may still run. It tries once, and briefly. Absent: that
-  // failed, or the extension is older than 1.6.0; the attempt then stays silent.
+  // failed; the attempt then stays silent.
   std::optional<SettleAnswer> keep_interruption(const std::string& detail, const OneTimeId& permit);
 
   // Stores that nothing was and will be sent. Absent: `stop` or `until` came first, or the
