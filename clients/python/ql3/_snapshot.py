@@ -18,7 +18,7 @@ class Success(NamedTuple):
 type Successes = dict[str | None, Success]
 
 # The database with its server, and a file whose name has the timeline. They are costly, so only the first success after a start asks for them.
-PLACE = """, pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier,
+_PLACE = """, pg_catalog.current_database() || ' of ' || (pg_catalog.pg_control_system()).system_identifier,
     pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())"""
 
 # The three clients have the same statements. The server itself halts after a promotion, which begins a later timeline.
@@ -54,6 +54,16 @@ def successes_of(connect: Any) -> Successes:
 
 def _can_be_key(owner: object) -> bool:
     return type(owner).__hash__ is not None and type(owner).__weakrefoffset__ != 0
+
+
+def with_place(sql: str, *values: str | None, until: float) -> Steps[Row]:
+    """Adds the place to the row of `sql`. A role that may not read it gets an empty one, which no server has."""
+    try:
+        return (yield from retry(sql + _PLACE, *values, until=until))
+    except Exception as error:
+        if sqlstate(error) != "42501":
+            raise
+    return [*(yield from retry(sql, *values, until=until)), "", ""]
 
 
 def _is_true(sql: str, *values: str | None, until: float) -> Steps[bool]:

@@ -112,12 +112,23 @@ export class Attempt {
     }
   }
 
+  /** A role that may not read the place gets an empty one, which no server has. */
+  async #settleWithPlace(values: unknown[]): Promise<Row[]> {
+    const { database, signal } = this.call;
+    try {
+      return await database.retry(SETTLE_WITH_PLACE, values, Infinity, signal);
+    } catch (error) {
+      if (sqlstateOf(error) !== "42501") throw error;
+    }
+    return (await database.retry(SETTLE, values, Infinity, signal)).map((row) => [...row, "", ""]);
+  }
+
   async #store(outcome: Outcome, detail: string): Promise<void> {
     const { database, key, identity, signal } = this.call;
     const values = [...key, ...this.#holder, outcome, detail, this.#permit];
     const { started, claimed } = this.#claim;
     const earlier = database.successes.get(started);
-    let [reply] = await database.retry(earlier ? SETTLE : SETTLE_WITH_PLACE, values, Infinity, signal);
+    let [reply] = earlier ? await database.retry(SETTLE, values, Infinity, signal) : await this.#settleWithPlace(values);
     // The latest claim counts, because a long action from before a snapshot can end after the revert.
     if (reply?.[0] === "recorded" && outcome === "succeeded" && (database.successes.get(started)?.claimed ?? 0) <= claimed) {
       database.successes.set(started, { claimed, key, place: earlier?.place ?? reply.slice(1) });

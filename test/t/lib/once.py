@@ -47,7 +47,7 @@ BASIC_SCENARIOS = ("outcomes", "halted", "eight_at_once", "refused_permit", "kil
 # CI runs these only with ql3 dispatch, which starts fastest.
 RARER_CHECKS = ("a_check_finds_nothing", "a_check_leaves_it_to_the_operator", "a_check_is_overtaken")
 # These need a process that makes several calls, which ql3 dispatch is not.
-LIBRARY_SCENARIOS = ("a_reverted_snapshot", *("no_reverted_snapshot", "a_promotion_is_no_snapshot", "another_server_is_no_snapshot", "a_test_reset") * EXTENDED)
+LIBRARY_SCENARIOS = ("a_reverted_snapshot", "a_hidden_system_identifier", *("no_reverted_snapshot", "a_promotion_is_no_snapshot", "another_server_is_no_snapshot", "a_test_reset") * EXTENDED)
 
 
 class Client:

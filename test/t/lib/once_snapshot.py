@@ -56,6 +56,14 @@ class Snapshots:
             self.stage.ask("SELECT ql3.ql3_dispatch_record(%s, 'item', 'test', '{}', 'succeeded', 'lost in the snapshot')", each)
         same([client.run(each) for each in (first, latest, new)], ["done_before", "done_before", "done"], "it goes on once the actions are recorded")
 
+    def a_hidden_system_identifier(self):
+        self.stage.ask("REVOKE EXECUTE ON FUNCTION pg_control_system() FROM PUBLIC")
+        client, first, second = LongLived(self), self.request(), self.request()
+        same([client.run(each) for each in (first, second, first)], ["done", "done", "done_before"], "a role that cannot identify the server stores outcomes")
+        self.stage.ask("GRANT EXECUTE ON FUNCTION pg_control_system() TO PUBLIC")
+        self.crash()
+        same(client.run(self.request()), "done", "and a crash halts nothing")
+
     def no_reverted_snapshot(self):
         """Each of these removes the client's latest success, or changes it, and the server then restarts."""
         client = LongLived(self)
