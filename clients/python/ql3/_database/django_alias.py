@@ -4,13 +4,13 @@ import asyncio
 import importlib
 import re
 import sys
+from collections.abc import Callable
 from typing import Any
 
 from .._background import spawn
 from .loan import Loan
 from .pools import PsycopgPool
 from .routing import Pooled, Unpooled
-from .url import database_name
 
 _TEST_DATABASE = re.compile(r"(?<![a-z])(test|tests|testing|testdb|regression)(?![a-z])", re.I)  # as for ql3_test_reset()
 
@@ -52,15 +52,15 @@ class _DjangoPool(PsycopgPool):
         return super().open_spare()
 
 
-def refuse_real_database_in_test(url: str) -> None:
-    """Django's tests move each alias to a test database. A URL still names the real one, which would keep a mock's result."""
+def refuse_real_database_in_test(database_name: Callable[[], str]) -> None:
+    """Django's tests move each alias to a test database. A URL or pool still names the real one, which would keep a mock's result."""
     if not hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data"):  # set by setup_test_environment()
         return
-    name = database_name(url)
+    name = database_name()
     aliases = importlib.import_module("django.db").connections.settings.values()
     if not _TEST_DATABASE.search(name) and all(name != each["TEST"]["NAME"] for each in aliases):
-        raise ValueError("this is a Django test, but the URL does not name a test database, so a mock's result could be stored for a real key; "
-                         'pass an alias such as "default", or the URL of a database with the word test in its name')
+        raise ValueError("this is a Django test, but the URL or pool does not name a test database, so a mock's result could be stored "
+                         'for a real key; pass an alias such as "default", or the URL of a database with the word test in its name')
 
 
 def from_alias(alias: str) -> Pooled | Unpooled:

@@ -91,9 +91,14 @@ after_fork(_states.clear)
 _owners: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
 
 
-def owner_of(pool: Any) -> int:
-    """The first process in which once() has seen the pool open. If a child shared its sockets, it could read another caller's permit."""
-    return os.getpid() if getattr(pool, "closed", False) else _owners.setdefault(pool, os.getpid())
+def is_inherited(pool: Any) -> bool:
+    """Whether the pool was open before a fork. If a child shared its sockets, it could read another caller's permit."""
+    if getattr(pool, "closed", False) or getattr(pool, "minconn", None) == 0:  # Such a pool of psycopg2 keeps no connection.
+        return False
+    # A fork ends the threads of psycopg's pool. Of other pools, only the process in which once() first saw them is known.
+    scheduler = getattr(pool, "_sched_runner", None)
+    has_lost_threads = isinstance(scheduler, threading.Thread) and not scheduler.is_alive()
+    return _owners.setdefault(pool, os.getpid()) != os.getpid() or has_lost_threads
 
 
 class _Route:
@@ -102,7 +107,7 @@ class _Route:
         self._prefer_spare = False
 
     def _may_borrow(self, pool: Any, query: Query) -> bool:
-        if owner_of(pool) == os.getpid():
+        if not is_inherited(pool):
             return not self._is_queued_for_spare(query)
         if not self._state.has_warned:
             self._state.has_warned = True
