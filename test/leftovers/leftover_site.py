@@ -26,7 +26,7 @@ class Site:
         Session(dsn_of(self.server)).rows("CREATE DATABASE app OWNER app")
         self.dsn = dsn_of(self.server, "app", "app")
         self.db = Session(self.dsn)
-        self.db.rows("CREATE TABLE jobs (id text PRIMARY KEY, status text NOT NULL DEFAULT 'queued')")
+        self.db.rows("CREATE TABLE jobs (id text PRIMARY KEY, status text NOT NULL DEFAULT 'queued', note text)")
         self.folder = SCRATCH / "work"
         self.folder.mkdir()
         self.folder.chmod(0o777)

@@ -36,6 +36,7 @@ class Duties {
   Milliseconds check_idleness(Clock::Time since);
   void witness(bool is_due);
   void follow_up(bool is_pooled);
+  void answer_about_leftovers(const std::vector<IncarnationTable>& tables);
   bool clean_up(Registration& registration);
 
   const Launch& launch_;
@@ -50,6 +51,7 @@ class Duties {
   // For --restart-stalled; see queues/common/stalls.sql.
   std::optional<Clock::Time> idle_since_;  // set while the worker is a suspect
   std::optional<Clock::Time> restarted_at_;
+  std::optional<Clock::Time> asked_at_;  // about the leftovers
   std::optional<Clock::Time> witness_at_;
 };
 
