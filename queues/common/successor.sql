@@ -8,9 +8,10 @@ DECLARE
   me record;
   late record;
 BEGIN
-  SELECT pooled, ended_at INTO me FROM ql3_home.incarnations
+  SELECT pooled, ended_at IS NOT NULL OR wait_status IS NOT NULL AND NOT has_worker AS is_leaving INTO me
+    FROM ql3_home.incarnations
    WHERE id = tag || '/' || session_user::text AND role = session_user;
-  IF NOT FOUND OR me.ended_at IS NOT NULL AND EXISTS (
+  IF NOT FOUND OR me.is_leaving AND EXISTS (
        SELECT FROM ql3_home.incarnations
         WHERE role = session_user AND ended_at IS NULL AND pooled >= me.pooled AND presume_after IS NOT NULL
           AND presumed_on IS NULL AND refusal IS NULL AND renewed_at > now() - interval '3 s') THEN

@@ -192,6 +192,20 @@ def short_run_does_not_stay(world, why):
 
 
 @case(*ALONE)
+def wrapper_that_leaves_a_helper_does_not_stay(world):
+    victim = start(world, 12).take(1)
+    world.wait(5)
+    victim.vanish()
+    start(world, 60)
+    run = Wrapper(world, patience=12, pool=0)
+    run.renew()
+    world.wait(4)
+    assert run.awaits(world.now + STAY), "a presumption is near"
+    run.call("leftovers", 0, False)
+    assert not run.awaits(world.now + STAY), "it has no exit record, and leaves that to the other witness too"
+
+
+@case(*ALONE)
 def stay_ends_when_the_wrapper_returns(world):
     victim = start(world, 12).take(1)
     world.wait(5)
