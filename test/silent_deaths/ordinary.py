@@ -156,6 +156,18 @@ def container_killed_in_long_query(rig):
 
 
 @row()
+def host_lost_before_a_parallel_query(rig):
+    """A parallel worker has its leader's tag and a new start time, but is no request of the host."""
+    victim = rig.open().cast("scans", sign=RENEWED, options=("--presume-dead", "30s"))
+    victim.pause()
+    rig.event()
+    rig.promise = None
+    until(lambda: rig.value("SELECT count(*) FROM pg_stat_activity WHERE usename = %s AND backend_type = 'parallel worker'", rig.name), "the scan")
+    rig.expect_rerun("silent")
+    victim.vanish()
+
+
+@row()
 def replacement_takes_the_free_slots(rig):
     """The role has one free connection, and the replacement needs two. The witness needs a third."""
     log_in_through_set_role(rig.open())

@@ -38,6 +38,10 @@ def block(cursor, job):
         psycopg2.connect(os.environ["WORKER_DSN"]).cursor().execute("SELECT FROM jobs WHERE id = %s FOR UPDATE", [job])
     elif HABIT == "queries":
         cursor.execute("SELECT pg_sleep(3600)")
+    elif HABIT == "scans":
+        cursor.execute("""SELECT pg_sleep(18);
+                          SELECT set_config(name, 'on', false) FROM pg_settings WHERE name IN ('force_parallel_mode', 'debug_parallel_query');
+                          SELECT pg_sleep(3600)""")
 
 
 connection, has_job = None, False
