@@ -21,6 +21,12 @@ struct ReadyCheck {
   bool is_needed_for(std::string_view what) const {
     return needed_for.find(what) != std::string::npos;
   }
+  // The check of a halt also fails if it raises an error. Only a halt has these functions as its
+  // remedy.
+  bool is_halt() const {
+    return name == "dispatch_halt" && (remedy.contains("ql3.ql3_confirm_promotion(") ||
+                                       remedy.contains("ql3.ql3_unhalt_dispatch("));
+  }
   // Keeps `what` (recovery, dispatch) from working as promised.
   bool forbids(std::string_view what) const { return error && !ok && is_needed_for(what); }
 };

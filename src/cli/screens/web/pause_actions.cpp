@@ -26,7 +26,8 @@ std::string change_shown_pause(const Visit& visit, const std::string& kind) {
   if (visit.fields.require("action") == "pause")
     return store.set_paused(true, reason) ? "paused" : "unchanged";
   const std::optional<oncall::Hold> pause = present_pause(visit, kind);
-  if (!pause) return "unchanged";
+  // No view shows a pause of the kind dispatch.
+  if (!pause) return store.set_paused(false, reason) ? "resumed" : "unchanged";
   if (has_other_hold(visit.fields, kind, {}, pause)) return "stale";
   return store.end_hold({}, pause->token, reason) ? "resumed" : "stale";
 }
