@@ -55,6 +55,8 @@ BEGIN
      LIMIT 200
   LOOP
     IF hold.id = '' THEN
+      -- A pause that has replaced another needs its own event, or an old form would end it.
+      PERFORM ql3.ql3_resume(job_kind, why) FROM ql3_watch.holds WHERE kind = job_kind AND id = '' AND NOT released;
       PERFORM ql3.ql3_pause(job_kind, hold.reason);
     ELSE
       PERFORM ql3.ql3_import(job_kind, ARRAY[hold.id], '{manual}', '{0}', hold.reason);
