@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +29,9 @@ struct SetupRequest {
   bool is_standalone = false;
   bool takes_from_watcher = false;
   bool reinstalls = false;  // also a queue that shows no damage
+  // The libraries that an earlier try of this command was going to add. Copies share the set.
+  std::shared_ptr<std::set<std::string>> chosen_libraries =
+      std::make_shared<std::set<std::string>>();
 
   bool has_kind(const std::string& kind) const {
     return kinds.empty() || std::ranges::count(kinds, kind) > 0;
