@@ -33,6 +33,10 @@ CREATE VIEW ql3_inline.never_used AS
 SELECT true AS is_unused FROM CAST(pg_get_serial_sequence('ql3_queue.jobs', 'id') AS regclass) AS ids
  WHERE ids IS NOT NULL AND pg_sequence_last_value(ids) IS NULL AND NOT EXISTS (SELECT FROM ql3_queue.jobs);
 
+-- A row if the library itself fails a requeued job that has no attempt left.
+CREATE VIEW ql3_inline.own_limit AS
+SELECT WHERE false;
+
 -- --fail-when is evaluated in the worker's time zone, as in the transition.
 CREATE VIEW ql3_inline.fate AS
 SELECT job.id, known.deaths AS recorded_deaths, ql3_home.can_fail() AS can_fail,
@@ -43,6 +47,7 @@ SELECT job.id, known.deaths AS recorded_deaths, ql3_home.can_fail() AS can_fail,
             THEN ql3_home.used_up(job.id, known.keys, false) END AS used_up,
        (SELECT EXISTS (SELECT FROM ql3_home.counter_limits() WHERE columns && ql3_home.requeue_columns())) AS has_later_limit,
        (SELECT ql3_home.doubts_clean_exit()) AS doubts_clean_exit,
+       EXISTS (SELECT FROM ql3_inline.own_limit AS own_limit) AS has_own_limit,
        EXISTS (SELECT FROM ql3_inline.handoff AS handoff) AS hands_jobs_on
   FROM unnest(ql3_given.ids()::text[]) AS job (id),
        LATERAL (SELECT * FROM ql3_home.find_attempt(job.id::ql3_queue.id_type) LIMIT 1) AS known;

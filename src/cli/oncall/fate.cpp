@@ -111,6 +111,9 @@ class FateRule {
     if (!used_up.empty()) return stuck;
     if (flag("has_later_limit"))
       return cannot_tell("--requeue changes a column that limits its attempts");
+    if (flag("has_own_limit"))
+      return {Fate::runs_again,
+              "it is requeued, but its library fails it if that was its last attempt"};
     return {Fate::runs_again, ending_ == Ending::bystander
                                   ? "it is requeued, but does not get its attempt back"
                                   : "it is requeued"};

@@ -73,7 +73,7 @@ void add_lock_limits(CLI::App& app, LockLimits& into) {
 CLI::Option* add_queue_options(CLI::App& app, AttachRequest& into) {
   app.add_option("--max-deaths", into.max_deaths,
                  "fail a job when this many of its workers have died (default: the queue's "
-                 "attempt limit, or 5 if it stores none)")
+                 "attempt limit; without one, 5, or 50 for pgqueuer and 35 for delayed_job)")
       ->check(CLI::Range(1, 1'000'000));
   add_time_limit(
       app, "--max-runtime", into.max_runtime,
