@@ -13,7 +13,7 @@ from psycopg_pool import ConnectionPool
 from ql3 import once
 
 DATABASE, RESULTS = os.environ["DATABASE"], json.loads(os.environ["RESULTS"])
-pool = ConnectionPool(DATABASE, min_size=8, kwargs={"autocommit": True}, open=True)
+pool = ConnectionPool(DATABASE, min_size=0, max_size=8, kwargs={"autocommit": True}, open=True)  # It grows on demand, as DBOS's does.
 
 
 def charge(order: str, result: str) -> Any:
