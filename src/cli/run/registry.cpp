@@ -42,9 +42,7 @@ SELECT pg_catalog.bool_or(tagged AND own_login) IS TRUE,
        pg_catalog.bool_or(tagged AND own_login AND application_name <> $1::text) IS TRUE,
        pg_catalog.bool_or(application_name = $1::text AND own_login
                           AND client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
-                          AND backend_start < pg_catalog.now() - interval '1 second') IS TRUE,
-       coalesce(pg_catalog.max(pg_catalog.date_part('epoch', pg_catalog.now() - query_start) * 1000)
-                  FILTER (WHERE tagged AND own_login AND state = 'active'), 0)::bigint
+                          AND backend_start < pg_catalog.now() - interval '1 second') IS TRUE
   FROM pg_catalog.set_config('role', 'none', true) AS login,
        LATERAL (SELECT *, pg_catalog.starts_with(application_name, $1::text)
                           OR application_name = 'Supavisor - ' || $1::text AS tagged,
@@ -376,15 +374,9 @@ void Registry::prune(const std::string& table) { call(table, "prune()", {}); }
 TaggedSessions Registry::sessions() {
   const Result result =
       query(tagged_sessions_query, {launch_.self.tag, age_parameter(launch_.self)});
-  return {result.boolean(0, 0),           result.boolean(0, 1),
-          result.boolean(0, 2),           !result.is_null(0, 3),
-          std::string(result.text(0, 3)), result.boolean(0, 4),
-          result.boolean(0, 5),           Milliseconds(result.integer(0, 6))};
-}
-
-bool Registry::holds_job(const IncarnationTable& table) {
-  if (!table.notes_leftovers) return has_job(table.name);
-  return call(table.name, "holds($1::text) IS TRUE", {launch_.self.tag}).boolean(0, 0);
+  return {result.boolean(0, 0),  result.boolean(0, 1),           result.boolean(0, 2),
+          !result.is_null(0, 3), std::string(result.text(0, 3)), result.boolean(0, 4),
+          result.boolean(0, 5)};
 }
 
 bool Registry::has_job(const std::string& table) {

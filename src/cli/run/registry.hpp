@@ -92,7 +92,6 @@ struct TaggedSessions {
   std::string untagged_name;  // the application_name of such a session
   bool suffixed;              // a tagged one whose name a pooler cannot have left to another client
   bool lasting;               // a tagged one from the wrapper's address, older than a second
-  Milliseconds longest_statement;  // the age of the oldest one that a tagged session is running
 };
 
 // A session that the worker has opened directly.
@@ -179,8 +178,11 @@ class Registry {
   void prune(const std::string& table);
   virtual TaggedSessions sessions();
   bool has_job(const std::string& table);
-  // Also true for a job whose source names another of its holders, or none.
-  bool holds_job(const IncarnationTable& table);
+  // Also true for a job whose source names another of its holders or none, and while one of the
+  // `busy` sessions could take a job.
+  bool may_hold_job(const IncarnationTable& table, std::span<const pid_t> busy);
+  // The tagged sessions whose statement has been running for longer than this.
+  std::vector<pid_t> busy_sessions(Milliseconds longer_than);
   // Whether the server sees this process's own socket, and not that of a proxy.
   virtual bool is_unproxied();
 

@@ -26,6 +26,12 @@ SELECT pid, client_port
  WHERE application_name = $1::text AND client_addr = pg_catalog.inet_client_addr()
  ORDER BY pid)";
 
+constexpr const char* busy_sessions_query = R"(
+SELECT s.pid FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
+ WHERE pg_catalog.starts_with(application_name, $1::text) AND state = 'active'
+   AND query_start < pg_catalog.now() - $2::interval)";
+
 }  // namespace
 
 std::vector<pid_t> Registry::sessions_of_others(const Incarnation& ended) {
@@ -44,6 +50,23 @@ void Registry::spare(const IncarnationTable& table, const Incarnation& ended,
   if (!table.spares_sessions) return;
   call(table.name, "spare($1::text, $2::integer[])",
        {ended.tag, fmt::format("{{{}}}", fmt::join(sessions, ","))});
+}
+
+std::vector<pid_t> Registry::busy_sessions(Milliseconds longer_than) {
+  const Result result =
+      query(busy_sessions_query, {launch_.self.tag, fmt::format("{} ms", longer_than.count())});
+  std::vector<pid_t> found;
+  found.reserve(static_cast<std::size_t>(result.rows()));
+  for (int row = 0; row < result.rows(); ++row)
+    found.push_back(static_cast<pid_t>(result.integer(row, 0)));
+  return found;
+}
+
+bool Registry::may_hold_job(const IncarnationTable& table, std::span<const pid_t> busy) {
+  if (!table.notes_leftovers) return !busy.empty() || has_job(table.name);
+  return call(table.name, "holds($1::text, $2::integer[]) IS TRUE",
+              {launch_.self.tag, fmt::format("{{{}}}", fmt::join(busy, ","))})
+      .boolean(0, 0);
 }
 
 std::vector<OwnSession> Registry::own_sessions() {
