@@ -18,7 +18,7 @@ INSTALLED = Path(ROOT, "build/queues")
 DATA = Path(ROOT, "test/t/data/once_jobs")
 BLOCKS = re.findall(r"^```(\w+) (\S+)\n(.*?)^```$", Path(ROOT, "docs/4-at-most-once/jobs.md").read_text(), re.M | re.S)
 SETUP = re.search(r"```sql.*?\n(.*?)```", Path(ROOT, "docs/4-at-most-once/dispatch.md").read_text(), re.S)[1]
-FRAMEWORKS = ("celery==5.7.0", "django==6.1.4", "django-tasks-db==0.13.0", "sqlalchemy==2.1.11", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4")
+FRAMEWORKS = ("celery==5.7.0", "django==6.1.4", "django-tasks-db==0.13.0", "sqlalchemy==2.1.11", "psycopg[binary]==3.3.11")
 
 # `state` is succeeded, failed, waiting (it met a busy item) or open. `failures` are the attempts that count against a limit.
 Job = collections.namedtuple("Job", "address state failures")
@@ -233,7 +233,7 @@ class DjangoTasks(Queue):
     def prepare(self):
         self.use_packages(OTHER_VERSIONS or install("once-frameworks", *FRAMEWORKS))
         mail = self.folder / "mail.py"
-        mail.write_text(re.sub(r"(?m)^database = .*\n.*", 'database = "default"', mail.read_text()))
+        mail.write_text(mail.read_text().replace('os.environ["DATABASE_URL"]', '"default"'))
         self.environment["DJANGO_SETTINGS_MODULE"] = "django_settings"
         self.execute(*self.command, "migrate")
 
