@@ -21,11 +21,14 @@ struct ReadyCheck {
   bool is_needed_for(std::string_view what) const {
     return needed_for.find(what) != std::string::npos;
   }
-  // The check of a halt also fails if it raises an error. Only a halt has these functions as its
-  // remedy.
+  // The check of a halt also fails if it raises an error. ql3_ready has no column for that, but
+  // only a halt has one of these functions as its remedy.
+  bool awaits_confirmation() const { return is_halt_ended_by("ql3.ql3_confirm_promotion("); }
   bool is_halt() const {
-    return name == "dispatch_halt" && (remedy.contains("ql3.ql3_confirm_promotion(") ||
-                                       remedy.contains("ql3.ql3_unhalt_dispatch("));
+    return awaits_confirmation() || is_halt_ended_by("ql3.ql3_unhalt_dispatch(");
+  }
+  bool is_halt_ended_by(std::string_view function) const {
+    return name == "dispatch_halt" && remedy.contains(function);
   }
   // Keeps `what` (recovery, dispatch) from working as promised.
   bool forbids(std::string_view what) const { return error && !ok && is_needed_for(what); }

@@ -69,9 +69,7 @@ void DispatchReadiness::refresh(Connection& control, ReadyExtent extent, bool sh
 std::optional<Finding> DispatchReadiness::lost_permit(Connection& control) const {
   if (!fault_.empty()) return unchecked_permits(fault_);
   if (!halt_) return std::nullopt;
-  // The check also fails if it raises an error. Only a halt has this function as its remedy.
-  if (!halt_->remedy.contains("ql3.ql3_confirm_promotion("))
-    return unchecked_permits(halt_->detail);
+  if (!halt_->awaits_confirmation()) return unchecked_permits(halt_->detail);
   if (continues_after_loss(control)) {
     return warning("lost_permit",
                    "a recent permit has no record, as after pg_resetwal, so actions can run twice; "
