@@ -111,12 +111,10 @@ class FateRule {
     if (!used_up.empty()) return stuck;
     if (flag("has_later_limit"))
       return cannot_tell("--requeue changes a column that limits its attempts");
-    if (flag("has_own_limit"))
-      return {Fate::runs_again,
-              "it is requeued, but its library fails it if that was its last attempt"};
-    return {Fate::runs_again, ending_ == Ending::bystander
-                                  ? "it is requeued, but does not get its attempt back"
-                                  : "it is requeued"};
+    std::string text = "it is requeued";
+    if (ending_ == Ending::bystander) text += ", but does not get its attempt back";
+    if (flag("has_own_limit")) text += "; its library fails it if that was its last attempt";
+    return {Fate::runs_again, text};
   }
 
   // A worker that exits may have handed its job to another process; see running_jobs.

@@ -155,6 +155,16 @@ def requeued_job(site):
     try_cause(site, "requeue")
 
 
+@scenario(only("laravel", because="no other table's library fails a requeued job itself"), no_watcher=True, extended=True)
+def library_has_its_own_limit(site):
+    supervise_with(site, (), lambda: add_table(site, "mails", *REQUEUE))
+    session = TableSession(site, staged_worker(site, ("job",)))
+    preview = site.ql3("requeue", *session.take("mails", "mail"), "--stop-worker", "--dry-run")
+    site.has(preview, "does not get its attempt back; its library fails it if that was its last attempt", "a bystander is not promised a run")
+    session.db.connection.close()
+    site.finish("job")
+
+
 # The options, the constraint, and the fate of a stopped job, of a bystander and of a requeued job.
 TABLES = {
     "only_fail": (FAIL, "", ("fails", "fails", "fails")),
