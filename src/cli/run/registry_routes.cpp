@@ -26,12 +26,13 @@ SELECT pid, client_port
  WHERE application_name = $1::text AND client_addr = pg_catalog.inet_client_addr()
  ORDER BY pid)";
 
+// In the extended protocol, Bind and Execute reset query_start, but not xact_start.
 constexpr const char* busy_sessions_query = R"(
 SELECT s.pid FROM pg_catalog.set_config('role', 'none', true) AS login,
        LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
  WHERE (pg_catalog.starts_with(application_name, $1::text)
         OR application_name = 'Supavisor - ' || $1::text)
-   AND state = 'active' AND query_start < pg_catalog.now() - $2::interval)";
+   AND state = 'active' AND least(xact_start, query_start) < pg_catalog.now() - $2::interval)";
 
 }  // namespace
 
