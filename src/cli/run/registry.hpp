@@ -181,7 +181,7 @@ class Registry {
   // Also true for a job whose source names another of its holders or none, and while one of the
   // `busy` sessions could take a job.
   bool may_hold_job(const IncarnationTable& table, std::span<const pid_t> busy);
-  // The tagged sessions whose statement has been running for longer than this.
+  // The active tagged sessions whose statement or transaction is older than this.
   std::vector<pid_t> busy_sessions(Milliseconds longer_than);
   // Whether the server sees this process's own socket, and not that of a proxy.
   virtual bool is_unproxied();
