@@ -2,10 +2,12 @@
 
 import concurrent.futures
 import datetime
+import re
 import signal
 
 from release import build_cli
 from suite import needs_failed_state, only, scenario, send, until
+from wrapped_queue import INSTALLED
 
 RETRIES = {
     "graphile_worker": "SELECT graphile_worker.reschedule_jobs(ARRAY[%(id)s::bigint], attempts := 0, run_at := now())",
@@ -173,6 +175,10 @@ def withdrawn_job_at_its_limit(site):
 
 @scenario(can_withdraw, only("no_watcher", because="the upgrade is the same in every mode"), no_watcher=True, extended=True)
 def job_was_withdrawn_before_the_upgrade(site):
+    if site.kind == "procrastinate":
+        # The preset of 1.8.0 needs a retry that raises the conflict with a waiting job, as it does before Procrastinate 3.12.
+        schema = (INSTALLED / "procrastinate_3_4/procrastinate/sql/schema.sql").read_text()
+        site.db.rows("CREATE OR REPLACE " + re.search(r"FUNCTION procrastinate_retry_job_v2\(.*?\n\$\$;", schema, re.DOTALL)[0])
     site.execute(build_cli("92c2d549"), "setup", "--yes", *site.source.watch_options, "--max-deaths", "2")
     site.stand_by()
     site.hold("first", "other").kill()
