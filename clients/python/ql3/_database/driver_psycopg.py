@@ -35,7 +35,8 @@ def _exchange(connection: Any, query: Query, row: Row) -> Generator[bool]:
 
     connection.add_notice_handler(on_notice)
     try:
-        pgconn.send_query_params(query.sql.encode(), [None if each is None else each.encode(encoding) for each in query.values])
+        values = [None if each is None else each.encode(encoding) for each in query.values]
+        pgconn.send_query_params((query.sql + query.alias()).encode(), values)
         while pgconn.flush():
             yield True
             pgconn.consume_input()
@@ -60,6 +61,7 @@ def _exchange(connection: Any, query: Query, row: Row) -> Generator[bool]:
     if warnings or len(results) != 1 or pgconn.transaction_status != _IDLE:
         raise Unconfirmed(warnings[0] if warnings else "the commit was not confirmed")
     [result] = results
+    query.require_own_reply((result.fname(0) or b"").decode(encoding, "replace"))
     for column in range(result.nfields if result.ntuples else 0):
         value = result.get_value(0, column)
         row.append(None if value is None else bytes(value).decode(encoding, "replace"))

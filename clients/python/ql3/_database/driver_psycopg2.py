@@ -32,8 +32,9 @@ def execute(connection: Any, query: Query, until: float) -> Row:
         if not autocommit:
             connection.autocommit = True
         with connection.cursor() as cursor:
-            cursor.execute(_with_placeholders(query.sql), query.values)
+            cursor.execute(_with_placeholders(query.sql) + query.alias(), query.values)
             row = cursor.fetchone() or ()
+            query.require_own_reply(cursor.description[0][0] if row else None)
         # psycopg2 keeps only the text of a notice, so every warning counts.
         problems += [text for text in connection.notices if not text.startswith(("DEBUG", "LOG", "INFO", "NOTICE"))]
     except Exception as error:
