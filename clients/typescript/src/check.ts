@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { Call } from "./attempt";
 import type { Row } from "./connection";
 import { doubtAbout } from "./doubt";
+import { isQueryResult } from "./encoding";
 import { describe } from "./errors";
 import { isPlainObject, statusOf } from "./response";
 import type { Check } from "./types";
@@ -27,6 +28,8 @@ const STATE = { text: "SELECT (SELECT state FROM ql3.ql3_dispatch_observe($1, $2
 function isNothing(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return !value;
   if (Array.isArray(value)) return value.length === 0;
+  if (value instanceof Map || value instanceof Set) return value.size === 0;
+  if (isQueryResult(value)) return value.rows.length === 0;
   if (!isPlainObject(value)) return false;
   if ("data" in value) return isNothing(value.data);
   return ("error" in value && !isNothing(value.error)) || Object.values(value).every(isNothing);
