@@ -42,7 +42,7 @@ Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker
 // By kind, for every kind that is attached or registered. `obstacles` gets the reason for each
 // registry of ql3 watch that this login cannot read. Throws StoreError.
 std::map<std::string, Supervision> read_supervision(Connection& connection,
-                                                    std::size_t installed_queues,
+                                                    const std::vector<std::string>& installed_kinds,
                                                     std::vector<std::string>& obstacles);
 
 }  // namespace ql3::cli::findings
