@@ -114,8 +114,8 @@ const Command import_command(
       app.footer(
           "The separator is a tab, a comma or a semicolon. With a header that names id, state and "
           "failure_count, the columns can have any order, and other columns and a title are "
-          "ignored. With tabs, "
-          "quotes and spaces belong to the ID, unless the state is quoted too. The whole file is "
+          "ignored. Put an ID in double quotes if it begins with one, or begins or ends with a "
+          "space. The whole file is "
           "checked first. Each batch of 128 lines is then committed separately. Repeating an "
           "import is safe.\n"
           "Example: ql3 import job states.tsv --reason migration");
