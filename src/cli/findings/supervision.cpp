@@ -146,7 +146,7 @@ Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker
 }
 
 std::map<std::string, Supervision> read_supervision(Connection& connection,
-                                                    const std::vector<std::string>& installed_kinds,
+                                                    std::span<const presets::Queue> queues,
                                                     std::vector<std::string>& obstacles) {
   std::map<std::string, Supervision> kinds;
   const bool has_extension = presets::has_extension(connection);
@@ -157,7 +157,7 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
     // An application that uses the extension only for dispatch needs no observer profile.
     const auto by_wrappers = std::ranges::count_if(sources, &watch::SourceName::by_wrappers);
     if (error.code() != StoreCode::denied || by_wrappers == 0 ||
-        by_wrappers < std::ssize(installed_kinds))
+        by_wrappers < std::ranges::count_if(queues, &presets::Queue::installed_revision))
       throw;
   }
   // A watcher may go on without the extension, if that was installed later.
@@ -173,9 +173,11 @@ std::map<std::string, Supervision> read_supervision(Connection& connection,
   // Those tables may be left from the time before the extension. But if a queue is set up and not
   // attached, only they can tell who recovers it.
   const auto is_seen = [](const auto& kind) { return kind.second.seen.has_value(); };
-  const auto is_known = [&](const std::string& kind) { return kinds.contains(kind); };
+  const auto is_missing = [&](const presets::Queue& queue) {
+    return queue.installed_revision != 0 && !kinds.contains(queue.settings.kind);
+  };
   if (has_extension && std::ranges::all_of(kinds, is_seen) &&
-      std::ranges::all_of(installed_kinds, is_known))
+      std::ranges::none_of(queues, is_missing))
     obstacles.clear();
   return kinds;
 }

@@ -3,12 +3,14 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "cli/queue_db/registration.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/base/remedy.hpp"
+#include "cli/presets/queue.hpp"
 
 namespace ql3::cli::findings {
 
@@ -42,7 +44,7 @@ Sight sight_of(const Supervision& supervision, const oncall::WorkerLabel& worker
 // By kind, for every kind that is attached or registered. `obstacles` gets the reason for each
 // registry of ql3 watch that this login cannot read. Throws StoreError.
 std::map<std::string, Supervision> read_supervision(Connection& connection,
-                                                    const std::vector<std::string>& installed_kinds,
+                                                    std::span<const presets::Queue> queues,
                                                     std::vector<std::string>& obstacles);
 
 }  // namespace ql3::cli::findings
