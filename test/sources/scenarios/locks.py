@@ -288,19 +288,27 @@ def queueing_lock_replaces_only_the_same_work(site):
 
 @scenario(only("procrastinate", because="no other library has queueing locks"), no_watcher=True)
 def next_run_replaces_a_periodic_one(site):
-    changes = {"periodic": '{"timestamp": 2}', "other_arguments": '{"timestamp": 2, "shop": 2}', "not_periodic": '{"timestamp": 2}'}
+    # The age of the crashed job's time in seconds, the waiting job's other arguments, and whether the scheduler has made that job.
+    cases = {"periodic": (0, "{}", True), "other_arguments": (0, '{"shop": 2}', True), "backfill": (300, "{}", True),
+             "beside_a_backfill": (0, "{}", False)}
     site.supervise()
-    victim = site.hold("victim", "plain", *changes)
-    site.sql("INSERT INTO procrastinate_periodic_defers (task_name, defer_timestamp) VALUES ('periodic', 2), ('other_arguments', 2)")
-    for job, change in changes.items():
-        site.sql("""UPDATE procrastinate_jobs SET queueing_lock = id, task_name = %(job)s, args = args || '{"timestamp": 1}' WHERE id = %(id)s;
-                    INSERT INTO procrastinate_jobs (queue_name, task_name, args, queueing_lock, scheduled_at)
-                    SELECT queue_name, task_name, args || %(change)s::jsonb, queueing_lock, now() + interval '1 day'
-                      FROM procrastinate_jobs WHERE id = %(id)s""", id=site.ids[job], job=job, change=change)
+    victim = site.hold("victim", "plain", *cases)
+    for job, (age, change, is_scheduled) in cases.items():
+        site.sql("""UPDATE procrastinate_jobs
+                       SET queueing_lock = id, task_name = %(job)s,
+                           args = args || jsonb_build_object('timestamp', date_part('epoch', now())::bigint - %(age)s)
+                     WHERE id = %(id)s;
+                    WITH twin AS (
+                      INSERT INTO procrastinate_jobs (queue_name, task_name, args, queueing_lock, scheduled_at)
+                      SELECT queue_name, task_name, args || '{"timestamp": 2}' || %(change)s::jsonb, queueing_lock, now() + interval '1 day'
+                        FROM procrastinate_jobs WHERE id = %(id)s RETURNING id)
+                    INSERT INTO procrastinate_periodic_defers (task_name, defer_timestamp, job_id)
+                    SELECT %(job)s, 2, CASE WHEN %(is_scheduled)s THEN id END FROM twin""",
+                 id=site.ids[job], job=job, age=age, change=change, is_scheduled=is_scheduled)
     victim.kill()
     until(lambda: "running" not in map(site.state, site.ids), "the recovery")
     site.same({job: site.state(job) for job in site.ids}, dict.fromkeys(site.ids, "waiting") | {"periodic": "failed"},
-              "only the time of a periodic task is left out of the comparison")
+              "only the time of two scheduled runs is left out of the comparison")
 
 
 @scenario(only("solid_queue", because="no other library has concurrency slots that expire"), no_watcher=True)
