@@ -21,6 +21,7 @@ var pgxParameters = []string{
 	"poolmaxconnlifetimejitter", "poolmaxconnidletime", "poolhealthcheckperiod", "poolpingtimeout",
 	"statementcachecapacity", "descriptioncachecapacity", "defaultqueryexecmode", "searchpath",
 	"timezone", "statementtimeout", "locktimeout", "idleintransactionsessiontimeout",
+	"idlesessiontimeout", "transactiontimeout",
 }
 
 // Each keyword, with the values for which a driver that lacks it may drop it.

@@ -15,6 +15,7 @@ export const IGNORED = new Set([
   "poolmaxconnlifetimejitter", "poolmaxconnidletime", "poolhealthcheckperiod", "poolpingtimeout",
   "statementcachecapacity", "descriptioncachecapacity", "defaultqueryexecmode", "searchpath",
   "timezone", "statementtimeout", "locktimeout", "idleintransactionsessiontimeout",
+  "idlesessiontimeout", "transactiontimeout",
 ]);
 /** Each keyword, with the values for which a driver that lacks it may drop it. */
 export const LIBPQ = new Map([

@@ -25,7 +25,8 @@ inline constexpr auto application_only_parameters = std::to_array<std::string_vi
     "poolminidleconns", "poolmaxconnlifetime", "poolmaxconnlifetimejitter", "poolmaxconnidletime",
     "poolhealthcheckperiod", "poolpingtimeout", "statementcachecapacity",
     "descriptioncachecapacity", "defaultqueryexecmode", "searchpath", "timezone",
-    "statementtimeout", "locktimeout", "idleintransactionsessiontimeout",
+    "statementtimeout", "locktimeout", "idleintransactionsessiontimeout", "idlesessiontimeout",
+    "transactiontimeout",
 });
 
 // Each keyword, with the values for which a libpq that lacks it may drop it.

@@ -15,7 +15,8 @@ IGNORED = frozenset((
     "poolminidleconns", "poolmaxconnlifetime", "poolmaxconnlifetimejitter", "poolmaxconnidletime",
     "poolhealthcheckperiod", "poolpingtimeout", "statementcachecapacity",
     "descriptioncachecapacity", "defaultqueryexecmode", "searchpath", "timezone",
-    "statementtimeout", "locktimeout", "idleintransactionsessiontimeout",
+    "statementtimeout", "locktimeout", "idleintransactionsessiontimeout", "idlesessiontimeout",
+    "transactiontimeout",
 ))
 # Each keyword, with the values for which a driver that lacks it may drop it.
 LIBPQ = {
