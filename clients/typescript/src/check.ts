@@ -35,6 +35,12 @@ function isNothing(value: unknown): boolean {
   return ("error" in value && !isNothing(value.error)) || Object.values(value).every(isNothing);
 }
 
+/** A search without a match has an empty list, whatever else it says. So does many a record, but that has an ID. */
+function mayBeEmptySearch(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0 || (Array.isArray(value[0]) && value[0].length === 0); // as [rows, count]
+  return typeof value === "object" && value !== null && isPlainObject(value) && !("id" in value) && Object.values(value).some(mayBeEmptySearch);
+}
+
 /** Undefined unless the check has found the effect. */
 export async function find(call: Call, check: Check<unknown>): Promise<unknown> {
   const limit = new AbortController();
@@ -49,7 +55,9 @@ export async function find(call: Call, check: Check<unknown>): Promise<unknown> 
     if (doubt) return undefined;
     // A search without a match answers HTTP 200 too.
     if (statusOf(value) !== undefined) throw new TypeError("it returned a response; read its body, and return the record or undefined");
-    return isNothing(value) ? undefined : value;
+    if (isNothing(value)) return undefined;
+    if (mayBeEmptySearch(value)) throw new TypeError("it returned an empty list and no id, as a search without a match does; return the record with its id");
+    return value;
   } catch (error) {
     call.signal?.throwIfAborted();
     call.database.warn(`the check of ${call.key.join(" / ")} failed: ${describe(error)}`);
