@@ -53,13 +53,13 @@ class _DjangoPool(PsycopgPool):
 
 
 def refuse_real_database_in_test(database_name: Callable[[], str]) -> None:
-    """Django's tests move each alias to a test database. A URL or pool still names the real one, which would keep a mock's result."""
+    """Django's tests move each alias to a test database. A URL, pool or engine still names the real one, which would keep a mock's result."""
     if not hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data"):  # set by setup_test_environment()
         return
     name = database_name()
     aliases = importlib.import_module("django.db").connections.settings.values()
     if not _TEST_DATABASE.search(name) and all(name != each["TEST"]["NAME"] for each in aliases):
-        raise ValueError("this is a Django test, but the URL or pool does not name a test database, so a mock's result could be stored "
+        raise ValueError("this is a Django test, but connect does not lead to a test database, so a mock's result could be stored "
                          'for a real key; pass an alias such as "default", or the URL of a database with the word test in its name')
 
 
