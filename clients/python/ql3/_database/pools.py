@@ -7,8 +7,15 @@ import importlib
 import time
 from typing import Any, Protocol
 
-from .._background import clock
+from .._background import after_fork, clock
 from .loan import Loan, acquire_within, from_function, from_sqlalchemy
+
+_fork_times: list[float] = []  # by SQLAlchemy's clock
+after_fork(lambda: _fork_times.append(time.time()))
+
+
+class InheritedConnection(Exception):
+    """The pool has lent a connection that was opened before this process was forked."""
 
 
 class Pool(Protocol):
@@ -88,7 +95,11 @@ class SqlAlchemyPool:
         return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False)
 
     def get(self) -> Loan:
-        return from_sqlalchemy(self.pool.connect())
+        proxy = self.pool.connect()
+        if _fork_times and proxy._connection_record.starttime < _fork_times[-1]:
+            proxy.close()
+            raise InheritedConnection
+        return from_sqlalchemy(proxy)
 
     def borrow(self, timeout: float) -> Loan | None:
         return self.get() if self.is_ready() else acquire_within(self.get, timeout)

@@ -19,7 +19,7 @@ from typing import Any
 from .._background import after_fork, clock, log
 from .async_pools import AsyncPool, acquire_within_async
 from .loan import Loan, acquire_within, use, use_async
-from .pools import Pool, is_unavailable
+from .pools import InheritedConnection, Pool, is_unavailable
 from .query import Query, Row, Unconfirmed, is_transient
 
 STALL = 1.0  # seconds without any checkout after which a pool counts as stalled
@@ -88,6 +88,7 @@ class _PoolState:
 
 _states: weakref.WeakKeyDictionary[Any, _PoolState] = weakref.WeakKeyDictionary()
 after_fork(_states.clear)
+_ANOTHER_PROCESS = 0
 _owners: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
 
 
@@ -159,6 +160,8 @@ class Pooled(_Route):
         try:
             if self._may_borrow(self._pool.pool, query):
                 loan = self._pool.borrow(_patience(query))
+        except InheritedConnection:
+            _owners[self._pool.pool] = _ANOTHER_PROCESS
         except Exception as error:
             if not is_unavailable(error):
                 raise
@@ -195,6 +198,8 @@ class AsyncPooled(_Route):
         try:
             if self._may_borrow(self._pool.pool, query):
                 loan = await self._pool.borrow(_patience(query))
+        except InheritedConnection:
+            _owners[self._pool.pool] = _ANOTHER_PROCESS
         except Exception as error:
             if not is_unavailable(error):
                 raise
