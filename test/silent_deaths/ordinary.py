@@ -335,10 +335,10 @@ def login_allowed_before_the_retry(rig):
     rig.expect_unharmed()
 
 
-def warnings_of_doctor(rig):
+def warnings_of_doctor(rig, check="wrapper_locked_out"):
     doctor = rig.launch("--log-level", "error", "doctor", "--json")
     doctor.wait(DEADLINE)
-    return [each["text"] for each in json.loads(doctor.output())["findings"] if each["check"] == "wrapper_locked_out"]
+    return [each["text"] for each in json.loads(doctor.output())["findings"] if each["check"] == check]
 
 
 @row()
@@ -354,6 +354,18 @@ def wrapper_keeps_an_old_password(rig):
     rig.check(any("while the worker can" in text for text in warnings_of_doctor(rig)), "and once it has lost it")
     rig.value(f"REVOKE has_password FROM {rig.login}")
     rig.expect_unharmed()
+
+
+@row()
+def locked_out_worker_is_killed(rig):
+    victim = rig.open().cast(options=("--presume-dead", "12s"))
+    rotate_password(rig)
+    victim.lose_sessions(of_worker=False)
+    rig.event()
+    until(lambda: victim.column("worker_active_at > renewed_at + interval '11 s'"), "the worker's statements")
+    victim.vanish()
+    until(lambda: "peer" in rig.runs(), "the job's next run")
+    rig.check(not warnings_of_doctor(rig, "runs_twice"), "doctor does not say that it still runs")
 
 
 @row()

@@ -23,12 +23,16 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                  ended_at IS NULL AND (to_jsonb(i) ->> 'worker_active_at')::timestamptz > CASE
                    WHEN left(id, 20) IN (SELECT left(application_name, 20) FROM pg_stat_activity)
                    THEN greatest(renewed_at + '6 s', least(renewed_at + '10 s', now() - interval '1 min'))
-                   ELSE greatest(renewed_at + '6 s', now() - interval '1 min') END AS is_outlived,
+                   ELSE greatest(renewed_at + '6 s', now() - interval '1 min') END
+                   -- A worker that was silent for long enough to be presumed dead has not outlived that.
+                   AND ((to_jsonb(i) ->> 'worker_active_at')::timestamptz
+                        < (to_jsonb(i) ->> 'presumed_at')::timestamptz) IS NOT TRUE AS is_outlived,
                  -- After a normal stop, a backend needs a moment to exit, and first finishes its statement.
+                 -- A pooler keeps the idle session, with its name.
                  ended_at < now() - interval '3 s' AND EXISTS (
                    SELECT FROM pg_stat_activity AS a
                     WHERE left(a.application_name, 20) = left(i.id, 20)
-                      AND (a.state = 'active' AND a.query_start < i.ended_at) IS NOT TRUE)
+                      AND (a.query_start < i.ended_at) IS NOT TRUE)
                  -- The session of a helper is no fault. A worker's has taken a job, and is still in use.
                  OR left_at IS NOT NULL AND EXISTS (
                    SELECT FROM (@takers@) AS t JOIN pg_stat_activity AS a ON left(a.application_name, 20) = left(i.id, 20)
