@@ -85,6 +85,13 @@ class Machine:
             self.write(f"/etc/systemd/system/{name}", text)
         self.run("systemctl", "daemon-reload")
 
+    def start_dbus(self):
+        """Only through it can a user other than root ask systemd."""
+        self.write("/etc/passwd", (self.disk / "etc/passwd").read_text() + "messagebus:x:100:100::/:/bin/false\n")
+        self.install({name: (DISTRIBUTION / name).read_text().replace("OOMScoreAdjust", "#") for name in ("dbus.socket", "dbus.service")})
+        self.run("systemctl", "start", "dbus.service")
+        until(lambda: self.run("setpriv", "--reuid=app", "systemctl", "is-active", "basic.target"), "systemd on the bus", passing=(RuntimeError,))
+
     def show(self, unit, *names):
         return dict(line.split("=", 1) for line in self.run("systemctl", "show", f"--property={','.join(names)}", unit).splitlines())
 
