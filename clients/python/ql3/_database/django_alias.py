@@ -9,7 +9,7 @@ from typing import Any
 
 from .._background import spawn
 from .loan import Loan
-from .pools import PsycopgPool
+from .pools import Pool, PsycopgPool
 from .routing import Pooled, Unpooled
 
 _TEST_DATABASE = re.compile(r"(?<![a-z])(test|tests|testing|testdb|regression)(?![a-z])", re.I)  # as for ql3_test_reset()
@@ -61,6 +61,28 @@ def refuse_real_database_in_test(database_name: Callable[[], str]) -> None:
     if not _TEST_DATABASE.search(name) and all(name != each["TEST"]["NAME"] for each in aliases):
         raise ValueError("this is a Django test, but connect does not lead to a test database, so a mock's result could be stored "
                          'for a real key; pass an alias such as "default", or the URL of a database with the word test in its name')
+
+
+def guard_loan(loan: Loan) -> Loan:
+    """Only a connection tells for certain where a function, an engine or a pool leads."""
+    try:
+        refuse_real_database_in_test(lambda: loan.connection.info.dbname)
+    except ValueError:
+        loan.release(False)
+        raise
+    return loan
+
+
+class GuardedPool:
+    def __init__(self, adapter: Pool):
+        self.pool, self._adapter = adapter.pool, adapter
+
+    def borrow(self, timeout: float) -> Loan | None:
+        loan = self._adapter.borrow(timeout)
+        return guard_loan(loan) if loan else None
+
+    def open_spare(self) -> Loan:
+        return guard_loan(self._adapter.open_spare())
 
 
 def from_alias(alias: str) -> Pooled | Unpooled:
