@@ -358,7 +358,7 @@ def wrapper_keeps_an_old_password(rig):
 
 @row()
 def locked_out_worker_is_killed(rig):
-    victim = rig.open().cast(options=("--presume-dead", "12s"))
+    victim = rig.open().cast(options=("--presume-dead", "12s"), sign=RENEWED)
     rotate_password(rig)
     victim.lose_sessions(of_worker=False)
     rig.event()
