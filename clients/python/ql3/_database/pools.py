@@ -4,13 +4,25 @@ The private attributes that the adapters read have no public form.
 """
 
 import importlib
+import os
 import time
+from pathlib import Path
 from typing import Any, Protocol
 
 from .._background import after_fork, clock
 from .loan import Loan, acquire_within, from_function, from_sqlalchemy
 
-_fork_times: list[float] = []  # by SQLAlchemy's clock
+
+def _process_start() -> float:
+    """For a child that imports ql3 only after its fork. It is up to a clock tick early, and 0 without Linux's /proc."""
+    try:
+        ticks = int(Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[19])
+        return time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + ticks / os.sysconf("SC_CLK_TCK")
+    except OSError:
+        return 0
+
+
+_fork_times = [_process_start()]  # by SQLAlchemy's clock
 after_fork(lambda: _fork_times.append(time.time()))
 
 
@@ -96,7 +108,7 @@ class SqlAlchemyPool:
 
     def get(self) -> Loan:
         proxy = self.pool.connect()
-        if _fork_times and proxy._connection_record.starttime < _fork_times[-1]:
+        if proxy._connection_record.starttime < _fork_times[-1]:
             proxy.close()
             raise InheritedConnection
         return from_sqlalchemy(proxy)

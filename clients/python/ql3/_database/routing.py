@@ -110,10 +110,14 @@ class _Route:
     def _may_borrow(self, pool: Any, query: Query) -> bool:
         if not is_inherited(pool):
             return not self._is_queued_for_spare(query)
+        self._give_up_inherited(pool)
+        return False
+
+    def _give_up_inherited(self, pool: Any) -> None:
+        _owners[pool] = _ANOTHER_PROCESS
         if not self._state.has_warned:
             self._state.has_warned = True
             log.warning("the pool was opened before this process was forked, so each statement needs a new connection; open it after the fork")
-        return False
 
     def _take_spare(self) -> bool:
         taken = self._prefer_spare and self._state.spare.acquire(blocking=False)
@@ -161,7 +165,7 @@ class Pooled(_Route):
             if self._may_borrow(self._pool.pool, query):
                 loan = self._pool.borrow(_patience(query))
         except InheritedConnection:
-            _owners[self._pool.pool] = _ANOTHER_PROCESS
+            self._give_up_inherited(self._pool.pool)
         except Exception as error:
             if not is_unavailable(error):
                 raise
@@ -199,7 +203,7 @@ class AsyncPooled(_Route):
             if self._may_borrow(self._pool.pool, query):
                 loan = await self._pool.borrow(_patience(query))
         except InheritedConnection:
-            _owners[self._pool.pool] = _ANOTHER_PROCESS
+            self._give_up_inherited(self._pool.pool)
         except Exception as error:
             if not is_unavailable(error):
                 raise
