@@ -3,6 +3,7 @@
 The private attributes that the adapters read have no public form.
 """
 
+import contextlib
 import importlib
 import os
 import time
@@ -12,18 +13,30 @@ from typing import Any, Protocol
 from .._background import after_fork, clock
 from .loan import Loan, acquire_within, from_function, from_sqlalchemy
 
-
-def _process_start() -> float:
-    """For a child that imports ql3 only after its fork. It is up to a clock tick early, and 0 without Linux's /proc."""
-    try:
-        ticks = int(Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[19])
-        return time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + ticks / os.sysconf("SC_CLK_TCK")
-    except OSError:
-        return 0
+_FORKED_WITHOUT_EXEC = 0x40  # Linux's PF_FORKNOEXEC
 
 
-_fork_times = [_process_start()]  # by SQLAlchemy's clock
-after_fork(lambda: _fork_times.append(time.time()))
+class _BeforeFork:
+    """The time in which an ancestor can have opened this process's connections. An earlier one comes from a test's frozen clock."""
+
+    def __init__(self) -> None:
+        self.start = self.end = 0.0
+        # A child may import ql3 only after its fork. Linux tells when that was, up to a clock tick early.
+        with contextlib.suppress(OSError, AttributeError):
+            fields = Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()
+            boot = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
+            self.end = boot + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+            self.start = boot if int(fields[6]) & _FORKED_WITHOUT_EXEC else self.end
+
+    def note_fork(self) -> None:
+        self.end = time.time()
+
+    def includes(self, moment: float) -> bool:
+        return self.start <= moment < self.end
+
+
+_before_fork = _BeforeFork()
+after_fork(_before_fork.note_fork)
 
 
 class InheritedConnection(Exception):
@@ -108,7 +121,7 @@ class SqlAlchemyPool:
 
     def get(self) -> Loan:
         proxy = self.pool.connect()
-        if proxy._connection_record.starttime < _fork_times[-1]:
+        if _before_fork.includes(proxy._connection_record.starttime):
             proxy.close()
             raise InheritedConnection
         return from_sqlalchemy(proxy)
