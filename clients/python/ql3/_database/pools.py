@@ -6,6 +6,7 @@ The private attributes that the adapters read have no public form.
 import contextlib
 import importlib
 import os
+import sys
 import time
 from pathlib import Path
 from typing import Any, Protocol
@@ -56,6 +57,18 @@ def is_unavailable(error: Exception) -> bool:
     kind = type(error)
     return (kind.__module__.startswith(("psycopg_pool", "sqlalchemy"))
             and kind.__name__ in ("PoolTimeout", "PoolClosed", "TooManyRequests", "TimeoutError"))
+
+
+def keeps_connections(pool: Any) -> bool:
+    """psycopg2's pool without a minimum and psycopg's null pools close each connection that is returned."""
+    return getattr(pool, "minconn", None) != 0 and not any(kind.__name__.endswith("NullConnectionPool") for kind in pool.__class__.__mro__)
+
+
+def capacity(pool: Any) -> int:
+    """How many connections the application allows the pool to have at once."""
+    if hasattr(pool, "recreate"):
+        return sys.maxsize if pool._max_overflow < 0 else pool.size() + pool._max_overflow
+    return pool.maxconn if hasattr(pool, "maxconn") else pool.max_size
 
 
 def current(setting: Any) -> Any:
@@ -121,7 +134,9 @@ class SqlAlchemyPool:
 
     def get(self) -> Loan:
         proxy = self.pool.connect()
-        if _before_fork.includes(proxy._connection_record.starttime):
+        record, pid = proxy._connection_record, os.getpid()
+        # The mark needs no clock, but only connections that once() has borrowed have it. SQLAlchemy clears it when it reconnects.
+        if record.info.setdefault("ql3_pid", pid) != pid or _before_fork.includes(record.starttime):
             proxy.close()
             raise InheritedConnection
         return from_sqlalchemy(proxy)

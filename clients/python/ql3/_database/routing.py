@@ -1,8 +1,8 @@
 """Chooses the connection for each statement of one call.
 
 A pool can be unusable just when an outcome must be stored: its connections are all held by the callers of once(), they
-died in a failover, it was closed at shutdown, or it belongs to a parent process. Statements then take turns on one spare
-connection outside the pool.
+died in a failover, or it was closed at shutdown. Statements then take turns on one spare connection outside the pool.
+A pool that belongs to a parent process never recovers, so there are as many spare connections as it could have.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from typing import Any
 from .._background import after_fork, clock, log
 from .async_pools import AsyncPool, acquire_within_async
 from .loan import Loan, acquire_within, use, use_async
-from .pools import InheritedConnection, Pool, is_unavailable
+from .pools import InheritedConnection, Pool, capacity, is_unavailable, keeps_connections
 from .query import Query, Row, Unconfirmed, is_transient
 
 STALL = 1.0  # seconds without any checkout after which a pool counts as stalled
@@ -80,26 +80,27 @@ class _PoolState:
     """Shared by all calls that use one pool."""
 
     def __init__(self) -> None:
-        self.spare = threading.Lock()
+        self.spare = threading.Semaphore()
         self.detached = threading.Lock()  # for threads beside an event loop, which may stop while it holds `spare`
         self.last_checkout = self.last_spare = -math.inf
-        self.has_warned = False
+        self.given_up = threading.Lock()  # never released; only one call can be the first to take it
 
 
 _states: weakref.WeakKeyDictionary[Any, _PoolState] = weakref.WeakKeyDictionary()
 after_fork(_states.clear)
-_ANOTHER_PROCESS = 0
 _owners: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
 
 
 def is_inherited(pool: Any) -> bool:
     """Whether the pool was open before a fork. If a child shared its sockets, it could read another caller's permit."""
-    if getattr(pool, "closed", False) or getattr(pool, "minconn", None) == 0:  # Such a pool of psycopg2 keeps no connection.
+    if hasattr(pool, "recreate"):  # SQLAlchemy's pool can replace such connections, so its adapter checks each one.
+        return False
+    if getattr(pool, "closed", False):
         return False
     # A fork ends the threads of psycopg's pool. Of other pools, only the process in which once() first saw them is known.
     scheduler = getattr(pool, "_sched_runner", None)
     has_lost_threads = isinstance(scheduler, threading.Thread) and not scheduler.is_alive()
-    return _owners.setdefault(pool, os.getpid()) != os.getpid() or has_lost_threads
+    return (_owners.setdefault(pool, os.getpid()) != os.getpid() or has_lost_threads) and keeps_connections(pool)
 
 
 class _Route:
@@ -108,15 +109,14 @@ class _Route:
         self._prefer_spare = False
 
     def _may_borrow(self, pool: Any, query: Query) -> bool:
-        if not is_inherited(pool):
-            return not self._is_queued_for_spare(query)
-        self._give_up_inherited(pool)
-        return False
+        if is_inherited(pool):
+            self._give_up_inherited(pool)
+        return not self._state.given_up.locked() and not self._is_queued_for_spare(query)
 
     def _give_up_inherited(self, pool: Any) -> None:
-        _owners[pool] = _ANOTHER_PROCESS
-        if not self._state.has_warned:
-            self._state.has_warned = True
+        if self._state.given_up.acquire(blocking=False):
+            if (more := capacity(pool) - 1) > 0:
+                self._state.spare.release(more)
             log.warning("the pool was opened before this process was forked, so each statement needs a new connection; open it after the fork")
 
     def _take_spare(self) -> bool:
