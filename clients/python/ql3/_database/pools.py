@@ -6,12 +6,12 @@ The private attributes that the adapters read have no public form.
 import contextlib
 import importlib
 import os
-import sys
 import time
+import weakref
 from pathlib import Path
 from typing import Any, Protocol
 
-from .._background import after_fork, clock
+from .._background import after_fork, clock, log
 from .loan import Loan, acquire_within, from_function, from_sqlalchemy
 
 _FORKED_WITHOUT_EXEC = 0x40  # Linux's PF_FORKNOEXEC
@@ -38,10 +38,14 @@ class _BeforeFork:
 
 _before_fork = _BeforeFork()
 after_fork(_before_fork.note_fork)
+_inherited_pools: weakref.WeakSet[Any] = weakref.WeakSet()
+after_fork(_inherited_pools.clear)
 
 
-class InheritedConnection(Exception):
-    """The pool has lent a connection that was opened before this process was forked."""
+def warn_of_fork(pool: Any) -> None:
+    if pool not in _inherited_pools:
+        _inherited_pools.add(pool)
+        log.warning("the pool was opened before this process was forked, so statements need new connections; open it after the fork")
 
 
 class Pool(Protocol):
@@ -62,13 +66,6 @@ def is_unavailable(error: Exception) -> bool:
 def keeps_connections(pool: Any) -> bool:
     """psycopg2's pool without a minimum and psycopg's null pools close each connection that is returned."""
     return getattr(pool, "minconn", None) != 0 and not any(kind.__name__.endswith("NullConnectionPool") for kind in pool.__class__.__mro__)
-
-
-def capacity(pool: Any) -> int:
-    """How many connections the application allows the pool to have at once."""
-    if hasattr(pool, "recreate"):
-        return sys.maxsize if pool._max_overflow < 0 else pool.size() + pool._max_overflow
-    return pool.maxconn if hasattr(pool, "maxconn") else pool.max_size
 
 
 def current(setting: Any) -> Any:
@@ -130,16 +127,28 @@ class SqlAlchemyPool:
 
     def is_ready(self) -> bool:
         """Whether a checkout is expected to need no network round trip."""
-        return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False)
+        return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False) and self.pool not in _inherited_pools
 
     def get(self) -> Loan:
         proxy = self.pool.connect()
         record, pid = proxy._connection_record, os.getpid()
         # The mark needs no clock, but only connections that once() has borrowed have it. SQLAlchemy clears it when it reconnects.
         if record.info.setdefault("ql3_pid", pid) != pid or _before_fork.includes(record.starttime):
-            proxy.close()
-            raise InheritedConnection
+            return self._stand_in(proxy)
         return from_sqlalchemy(proxy)
+
+    def _stand_in(self, inherited: Any) -> Loan:
+        """A new connection, while the inherited one stays checked out. So other calls get the pool's other connections, within its limit."""
+        with contextlib.ExitStack() as unused:
+            unused.callback(inherited.close)
+            warn_of_fork(self.pool)
+            spare, held = self.open_spare(), unused.pop_all()
+
+        def release(discarded: bool) -> None:
+            with held:
+                spare.release(discarded)
+
+        return Loan(spare.connection, release)
 
     def borrow(self, timeout: float) -> Loan | None:
         return self.get() if self.is_ready() else acquire_within(self.get, timeout)

@@ -1,8 +1,8 @@
 """Chooses the connection for each statement of one call.
 
 A pool can be unusable just when an outcome must be stored: its connections are all held by the callers of once(), they
-died in a failover, or it was closed at shutdown. Statements then take turns on one spare connection outside the pool.
-A pool that belongs to a parent process never recovers, so there are as many spare connections as it could have.
+died in a failover, it was closed at shutdown, or it belongs to a parent process. Statements then take turns on one spare
+connection outside the pool.
 """
 
 import asyncio
@@ -16,10 +16,10 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
-from .._background import after_fork, clock, log
+from .._background import after_fork, clock
 from .async_pools import AsyncPool, acquire_within_async
 from .loan import Loan, acquire_within, use, use_async
-from .pools import InheritedConnection, Pool, capacity, is_unavailable, keeps_connections
+from .pools import Pool, is_unavailable, keeps_connections, warn_of_fork
 from .query import Query, Row, Unconfirmed, is_transient
 
 STALL = 1.0  # seconds without any checkout after which a pool counts as stalled
@@ -80,10 +80,9 @@ class _PoolState:
     """Shared by all calls that use one pool."""
 
     def __init__(self) -> None:
-        self.spare = threading.Semaphore()
+        self.spare = threading.Lock()
         self.detached = threading.Lock()  # for threads beside an event loop, which may stop while it holds `spare`
         self.last_checkout = self.last_spare = -math.inf
-        self.given_up = threading.Lock()  # never released; only one call can be the first to take it
 
 
 _states: weakref.WeakKeyDictionary[Any, _PoolState] = weakref.WeakKeyDictionary()
@@ -93,9 +92,7 @@ _owners: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
 
 def is_inherited(pool: Any) -> bool:
     """Whether the pool was open before a fork. If a child shared its sockets, it could read another caller's permit."""
-    if hasattr(pool, "recreate"):  # SQLAlchemy's pool can replace such connections, so its adapter checks each one.
-        return False
-    if getattr(pool, "closed", False):
+    if hasattr(pool, "recreate") or getattr(pool, "closed", False):  # SQLAlchemy's adapter checks each connection instead.
         return False
     # A fork ends the threads of psycopg's pool. Of other pools, only the process in which once() first saw them is known.
     scheduler = getattr(pool, "_sched_runner", None)
@@ -109,15 +106,10 @@ class _Route:
         self._prefer_spare = False
 
     def _may_borrow(self, pool: Any, query: Query) -> bool:
-        if is_inherited(pool):
-            self._give_up_inherited(pool)
-        return not self._state.given_up.locked() and not self._is_queued_for_spare(query)
-
-    def _give_up_inherited(self, pool: Any) -> None:
-        if self._state.given_up.acquire(blocking=False):
-            if (more := capacity(pool) - 1) > 0:
-                self._state.spare.release(more)
-            log.warning("the pool was opened before this process was forked, so each statement needs a new connection; open it after the fork")
+        if not is_inherited(pool):
+            return not self._is_queued_for_spare(query)
+        warn_of_fork(pool)
+        return False
 
     def _take_spare(self) -> bool:
         taken = self._prefer_spare and self._state.spare.acquire(blocking=False)
@@ -164,8 +156,6 @@ class Pooled(_Route):
         try:
             if self._may_borrow(self._pool.pool, query):
                 loan = self._pool.borrow(_patience(query))
-        except InheritedConnection:
-            self._give_up_inherited(self._pool.pool)
         except Exception as error:
             if not is_unavailable(error):
                 raise
@@ -202,8 +192,6 @@ class AsyncPooled(_Route):
         try:
             if self._may_borrow(self._pool.pool, query):
                 loan = await self._pool.borrow(_patience(query))
-        except InheritedConnection:
-            self._give_up_inherited(self._pool.pool)
         except Exception as error:
             if not is_unavailable(error):
                 raise
