@@ -91,19 +91,24 @@ class AsyncSqlAlchemyPool:
         self._adapter = SqlAlchemyPool(pool)
         self._in_greenlet = importlib.import_module("sqlalchemy.util").greenlet_spawn
 
-    async def _acquire(self, acquire: Callable[[], Loan]) -> Loan:
+    async def _check_out[T](self, acquire: Callable[[], T]) -> T:
         try:
-            loan = await self._in_greenlet(acquire)
+            return await self._in_greenlet(acquire)
         except OSError as error:  # asyncpg does not wrap network errors
             raise Unconfirmed(f"could not connect: {error}") from error
-        # Cancellation must not interrupt the return to the pool.
+
+    def _shielded(self, loan: Loan) -> Loan:
+        """Cancellation must not interrupt the return to the pool."""
         return Loan(loan.connection, lambda discarded: asyncio.shield(_start_task(self._in_greenlet(loan.release, discarded))))
+
+    async def _acquire(self, acquire: Callable[[], Loan]) -> Loan:
+        return self._shielded(await self._check_out(acquire))
 
     async def borrow(self, timeout: float) -> Loan | None:
         if not self._adapter.is_queue():
             return await acquire_within_async(self.open_spare, timeout)
-        if self._adapter.is_ready():
-            return await self._acquire(self._adapter.get)
+        if self._adapter.is_ready() and (loan := await self._check_out(self._adapter.get_ready)):
+            return self._shielded(loan)
         return await acquire_within_async(lambda: self._acquire(self._adapter.get), timeout)
 
     async def open_spare(self) -> Loan:

@@ -38,13 +38,13 @@ class _BeforeFork:
 
 _before_fork = _BeforeFork()
 after_fork(_before_fork.note_fork)
-_inherited_pools: weakref.WeakSet[Any] = weakref.WeakSet()
-after_fork(_inherited_pools.clear)
+_warned_pools: weakref.WeakSet[Any] = weakref.WeakSet()
+after_fork(_warned_pools.clear)
 
 
 def warn_of_fork(pool: Any) -> None:
-    if pool not in _inherited_pools:
-        _inherited_pools.add(pool)
+    if pool not in _warned_pools:
+        _warned_pools.add(pool)
         log.warning("the pool was opened before this process was forked, so statements need new connections; open it after the fork")
 
 
@@ -127,21 +127,31 @@ class SqlAlchemyPool:
 
     def is_ready(self) -> bool:
         """Whether a checkout is expected to need no network round trip."""
-        return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False) and self.pool not in _inherited_pools
+        return bool(self.pool.checkedin()) and not getattr(self.pool, "_pre_ping", False)
+
+    def _is_inherited(self, proxy: Any) -> bool:
+        record, pid = proxy._connection_record, os.getpid()
+        # The mark needs no clock, but only connections that once() has borrowed have it. SQLAlchemy clears it when it reconnects.
+        if inherited := record.info.setdefault("ql3_pid", pid) != pid or _before_fork.includes(record.starttime):
+            warn_of_fork(self.pool)
+        return inherited
+
+    def get_ready(self) -> Loan | None:
+        """Runs without a timeout, so it leaves the login for an inherited connection to get()."""
+        proxy = self.pool.connect()
+        if not self._is_inherited(proxy):
+            return from_sqlalchemy(proxy)
+        proxy.close()
+        return None
 
     def get(self) -> Loan:
         proxy = self.pool.connect()
-        record, pid = proxy._connection_record, os.getpid()
-        # The mark needs no clock, but only connections that once() has borrowed have it. SQLAlchemy clears it when it reconnects.
-        if record.info.setdefault("ql3_pid", pid) != pid or _before_fork.includes(record.starttime):
-            return self._stand_in(proxy)
-        return from_sqlalchemy(proxy)
+        return self._stand_in(proxy) if self._is_inherited(proxy) else from_sqlalchemy(proxy)
 
     def _stand_in(self, inherited: Any) -> Loan:
-        """A new connection, while the inherited one stays checked out. So other calls get the pool's other connections, within its limit."""
+        """A new connection, while the inherited one stays checked out. So the pool's size bounds the connections that this process opens."""
         with contextlib.ExitStack() as unused:
             unused.callback(inherited.close)
-            warn_of_fork(self.pool)
             spare, held = self.open_spare(), unused.pop_all()
 
         def release(discarded: bool) -> None:
@@ -151,7 +161,9 @@ class SqlAlchemyPool:
         return Loan(spare.connection, release)
 
     def borrow(self, timeout: float) -> Loan | None:
-        return self.get() if self.is_ready() else acquire_within(self.get, timeout)
+        if self.is_ready() and (loan := self.get_ready()):
+            return loan
+        return acquire_within(self.get, timeout)
 
     def open_spare(self) -> Loan:
         proxy = self.pool.recreate().connect()  # The copy has the engine's settings and event listeners.
