@@ -364,6 +364,7 @@ def locked_out_worker_is_killed(rig):
     rig.event()
     until(lambda: victim.column("worker_active_at > renewed_at + interval '11 s'"), "the worker's statements")
     victim.vanish()
+    rig.value(f"REVOKE has_password FROM {rig.login}")  # Wrappers that are locked out too presume nobody dead.
     until(lambda: "peer" in rig.runs(), "the job's next run")
     rig.check(not warnings_of_doctor(rig, "runs_twice"), "doctor does not say that it still runs")
 
