@@ -1,5 +1,5 @@
 # A client's manifest states the oldest driver that it supports, so raise that only for a fault or an advisory, together with
-# the client's README. test/t/once_versions tries the newest drivers every night.
+# the client's README. test/t/clients/once_versions tries the newest drivers every night.
 version: 2
 updates:
   - package-ecosystem: gomod

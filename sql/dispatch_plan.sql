@@ -1,5 +1,5 @@
 -- The validation plan of the incident report (seed 000), line by line, on the server. The processes behind it are in
--- test/t/dispatch_faults, dispatch_cli and demo_switchover.
+-- test/t/dispatch/dispatch_faults, dispatch_cli and demo_switchover.
 \a \t \pset null (null)
 SELECT FROM topic('dispatch_plan');
 CREATE FUNCTION claim(request text, n int, writer text, args jsonb DEFAULT '{"source": "a"}') RETURNS text LANGUAGE sql

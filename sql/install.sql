@@ -17,7 +17,7 @@ WHERE to_jsonb(c)::text LIKE '%"control-core"%'
   AND to_jsonb(c)::text ~ ': 7[,}]';
 
 -- The names of the interface, each exactly once: an overload would make an untyped call ambiguous.
--- Old dumps need the overloads of ql3_settle_page; test/t/releases calls it in every notation.
+-- Old dumps need the overloads of ql3_settle_page; test/t/upgrades/releases calls it in every notation.
 SELECT f FROM unnest('{ql3_attach_source,ql3_detach_source,ql3_claim,ql3_renew,ql3_renew_page,
 ql3_settle,ql3_settle_page,ql3_give_back,ql3_conclude,ql3_require_fence,ql3_observe,ql3_observe_one,
 ql3_release,ql3_park,ql3_pause,ql3_resume,ql3_import,ql3_prune,ql3_forget,ql3_grant,ql3_revoke}'::text[]) AS f

@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         targets:
-          - check-extended  # includes test/t/once_versions, which tries the clients with today's runtimes and drivers
+          - check-extended  # includes test/t/clients/once_versions, which tries the clients with today's runtimes and drivers
           - check-upgrades check-silent-deaths
           - check-matrix check-model
           - check-cassert

@@ -14,10 +14,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// TestRandomFaults makes 1,000 runs with nesting and cancellation on one pool, behind the faulty network of test/t/once_go.
+// TestRandomFaults makes 1,000 runs with nesting and cancellation on one pool, behind the faulty network of test/t/clients/once_go.
 func TestRandomFaults(t *testing.T) {
 	if os.Getenv("FAULTY_DATABASE") == "" {
-		t.Skip("FAULTY_DATABASE is not set; run test/t/once_go")
+		t.Skip("FAULTY_DATABASE is not set; run test/t/clients/once_go")
 	}
 	direct := openPool(t, 2)
 	t.Setenv("DATABASE", os.Getenv("FAULTY_DATABASE"))

@@ -16,7 +16,7 @@ import threading
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "t/lib"))
+sys.path.insert(0, str(HERE.parent / "lib"))
 import tap
 from containers import runtimes
 from wrapped import ENVIRONMENT, PROGRAM, SCRATCH, Session, dsn_of

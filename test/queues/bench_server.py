@@ -10,7 +10,7 @@ from pathlib import Path
 import psycopg2
 from workplace import ROOT, Workplace, worker_of
 
-sys.path.insert(0, f"{ROOT}/test/t/lib")
+sys.path.insert(0, f"{ROOT}/test/lib")
 from tap import Throwaway, until  # noqa: E402
 
 

@@ -3,7 +3,7 @@ import os
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(f"{ROOT}/test/t/lib")
+sys.path.append(f"{ROOT}/test/lib")
 from queue_database import QueueFixture  # noqa: E402
 from wrapped import PROGRAM, Session  # noqa: E402
 

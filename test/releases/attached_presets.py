@@ -1,4 +1,4 @@
-"""Presets that a release installed as plain scripts keep working. test/t/release_fleets covers later ones."""
+"""Presets that a release installed as plain scripts keep working. test/t/upgrades/release_fleets covers later ones."""
 
 import ast
 import os

@@ -66,7 +66,7 @@ def create_template(server):
     for queue in QUEUES:
         migration = Path(tap.ROOT, "build/queues", queue.kind, "worker")
         if not queue.is_real:
-            owner.rows(Path(tap.ROOT, f"test/t/data/presets/{queue.name}.sql").read_text())
+            owner.rows(Path(tap.ROOT, f"test/data/presets/{queue.name}.sql").read_text())
         elif migration.exists():
             output(migration, "add", env=ENVIRONMENT | address)
         else:

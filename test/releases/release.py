@@ -176,13 +176,13 @@ class Server(Throwaway):
         self.install(library, scripts)
 
     def install_next(self):
-        """The current code as a release of the next generation, whose catalog is that of test/t/data/upgrade."""
-        self.install_later(Path(ROOT, "build/upgrade/ql3.so"), ["test/t/data/upgrade/next.sql"])
+        """The current code as a release of the next generation, whose catalog is that of test/data/upgrade."""
+        self.install_later(Path(ROOT, "build/upgrade/ql3.so"), ["test/data/upgrade/next.sql"])
 
     def install_additive(self):
         """A later update that obeys the rules, with a new copy of the current library."""
         self.install_later(PGROOT / self.library, [f"src/sql/updates/ql3/{extension_version(ROOT)}/00-begin.sql", "src/sql/updates/common/update-tools.sql",
-                                                   "src/sql/updates/common/replace-views.sql", "test/t/data/upgrade/additive.sql"])
+                                                   "src/sql/updates/common/replace-views.sql", "test/data/upgrade/additive.sql"])
 
     def dead_probe(self):
         """A value for --probe that finds every worker dead."""

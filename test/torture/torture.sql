@@ -1,4 +1,4 @@
--- The functions of the module, and what test/t/boundary asks with them.
+-- The functions of the module, and what test/t/extension/boundary asks with them.
 CREATE EXTENSION ql3;
 CREATE SCHEMA torture;
 

@@ -1,5 +1,5 @@
 
--- No comparison of catalogs notices the loss of a statement in this file. test/t/install_script tests their effects.
+-- No comparison of catalogs notices the loss of a statement in this file. test/t/upgrades/install_script tests their effects.
 
 -- The version of the row "ql3" is the generation of the catalog (src/pg/README.md).
 INSERT INTO ql3.schema_capabilities VALUES

@@ -95,7 +95,7 @@ def extension_steps() -> list[Step]:
     return [Step("ready", command("ready")),
             Step("supervise --once", command("supervise", "--probe", "jobs=process:", "--once", codes=(0, 1))),
             Step("dispatch", command("dispatch", "--request", "new", "--item", "card", "--action", "charge", "--", "true")),
-            Step("once in Python", once(lambda: [sys.executable, str(ROOT / "test/t/lib/once_client.py")], "python")),
+            Step("once in Python", once(lambda: [sys.executable, str(ROOT / "test/lib/once_client.py")], "python")),
             Step("once in Go", once(go_program, "go")),
             Step("once in TypeScript", once(typescript_program, "typescript")),
             Step("explain dispatch", command("explain", "dispatch", "old-7")),

@@ -8,7 +8,7 @@ from tap import DEADLINE
 from wrapped import Session, dsn_of, start_pooler
 
 PRESUME = ("--presume-dead", "60s")
-real_libraries = only("pg_boss", "procrastinate", because="test/t/doctor has these mistakes without a library")
+real_libraries = only("pg_boss", "procrastinate", because="test/t/operator/doctor has these mistakes without a library")
 numbers = itertools.count()
 
 
@@ -68,7 +68,7 @@ def pooler_hides_the_tag(site):
     pooler.end()
 
 
-@scenario(only("procrastinate", because="library_replaces_the_tag covers pg-boss, and test/t/doctor the others"), extended=True)
+@scenario(only("procrastinate", because="library_replaces_the_tag covers pg-boss, and test/t/operator/doctor the others"), extended=True)
 def url_replaces_the_tag(site):
     start(site)
     url = site.environment["DATABASE_URL"] + "?application_name=mailer"

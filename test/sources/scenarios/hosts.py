@@ -55,7 +55,7 @@ def stamp(seconds=0):
 
 
 class Cluster(Kubernetes):
-    """test/t/probes_kubelet has the real kubelet."""
+    """test/t/supervisor/probes_kubelet has the real kubelet."""
 
     def __init__(self, site, *names, options=(), **spec):
         certificate = make_certificate(f"{site.folder}/api", "DNS:localhost")

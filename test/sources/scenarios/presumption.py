@@ -1,4 +1,4 @@
-"""ql3 run --presume-dead. test/t/silent_deaths has the matrix of events, which does not depend on the source."""
+"""ql3 run --presume-dead. test/t/wrapper/silent_deaths has the matrix of events, which does not depend on the source."""
 
 import re
 import signal

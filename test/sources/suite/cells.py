@@ -62,7 +62,7 @@ def scenario(*unless, ci=None, no_watcher=False, extended=False, timed=False):
     Each of `unless` takes a source and a mode, and returns why that cell does not apply, if it does not.
     CI runs one cell of the scenario, with one of the kinds `ci` if that is given. With "all", it runs one for every source with a trigger.
     With `no_watcher`, it also runs in the mode in which the wrappers recover the queue, and CI prefers that mode.
-    `extended` and `timed` have the meanings of those flags in test/schedule.
+    `extended` and `timed` have the meanings of those flags in test/README.md.
     """
     unless += () if no_watcher else (needs_supervisor,)
 

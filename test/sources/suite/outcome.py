@@ -1,4 +1,4 @@
-"""What has happened in a Site, for the comparison in test/t/lib/truth.py."""
+"""What has happened in a Site, for the comparison in test/lib/truth.py."""
 
 import json
 

@@ -1,6 +1,6 @@
 """One adapter for each source.
 
-A real library runs through its programs in test/queues and test/t/data/run. Oban and Solid Queue cannot be installed here, so
+A real library runs through its programs in test/queues and test/data/run. Oban and Solid Queue cannot be installed here, so
 sql_worker.py runs their statements on a copy of their tables, as it does for the plain table.
 
 A program's command "add JOB..." enqueues jobs. For a declared preset, "install" creates the tables and "work" starts a worker
@@ -132,7 +132,7 @@ class Table(Simulated):
 
 
 def copied_tables(name):
-    return Path(ROOT, "test/t/data/presets", f"{name}.sql").read_text(encoding="ascii")
+    return Path(ROOT, "test/data/presets", f"{name}.sql").read_text(encoding="ascii")
 
 
 SOURCES = (

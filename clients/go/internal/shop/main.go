@@ -1,4 +1,4 @@
-// Command shop is a long-lived caller for test/t/upgrade_load, which says what it takes and prints.
+// Command shop is a long-lived caller for test/t/upgrades/upgrade_load, which says what it takes and prints.
 package main
 
 import (

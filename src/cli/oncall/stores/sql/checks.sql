@@ -1,5 +1,5 @@
 -- The last check of each job of a batch, from the results that watchers have stored. The rules are
--- those of src/pg/operate/job_state.cpp, and test/t/one_file compares the two.
+-- those of src/pg/operate/job_state.cpp, and test/t/operator/one_file compares the two.
 @batch@,
 -- The last results of stopped watchers still tell which workers were alive.
 reports AS MATERIALIZED (
