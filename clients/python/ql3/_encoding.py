@@ -14,7 +14,7 @@ from collections.abc import Mapping, Set
 from typing import Any
 
 from ._models import field_as_json, is_orm_object, is_pydantic_model, model_as_json
-from ._returned import response_as_json, status_of
+from ._returned import has_own_members, response_as_json, status_of
 
 # See "Stored results" in docs/4-at-most-once/dispatch.md.
 JSON_PREFIX = "ql3:json:"
@@ -34,11 +34,6 @@ def _canonical_decimal(number: decimal.Decimal) -> str:
         raise ValueError("a Decimal argument has more than 8192 digits")
     text = format(number, "f")
     return text.rstrip("0").rstrip(".") if "." in text else text
-
-
-def _is_record(value: object) -> bool:
-    """A dataclass or a model is the application's own data, unless it has a request, whose headers may hold credentials."""
-    return (dataclasses.is_dataclass(type(value)) or is_pydantic_model(type(value))) and not hasattr(value, "request")
 
 
 def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
@@ -67,8 +62,13 @@ def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
         return value.total_seconds()
     if isinstance(value, (uuid.UUID, pathlib.PurePath)):
         return str(value)
-    if not canonical and not _is_record(value) and (status := status_of(value)):
-        return response_as_json(value, status)
+    if not canonical and (status := status_of(value)):
+        # A dataclass or a model is the application's own data, unless it has a request, whose headers may hold credentials.
+        is_record = dataclasses.is_dataclass(type(value)) or is_pydantic_model(type(value))
+        if not is_record or hasattr(value, "request"):
+            if has_own_members(value, is_record):
+                raise TypeError(f"{type(value).__name__} has a request or headers, which are not stored")
+            return response_as_json(value, status)
     if dataclasses.is_dataclass(type(value)):
         return {field.name: _convert(getattr(value, field.name), canonical, in_model) for field in dataclasses.fields(value)}
     if is_orm_object(value):  # also a table of SQLModel, whose pydantic fields depend on what the session has loaded
