@@ -21,27 +21,29 @@ constexpr std::chrono::seconds wait_without_session{60};
 
 void TagCheck::run(TableGroup tables, bool is_pooled) {
   look_for_tag(tables, is_pooled);
-  if (announce_at_ && launch_.now() >= *announce_at_ && !tables.empty())
-    announce_protection(tables);
+  if (announce_at_ && launch_.now() >= *announce_at_ && !tables.empty()) announce_tag(tables);
 }
 
 // The wrapper does not know its worker's queue, so all of them must be recovered.
-void TagCheck::announce_protection(TableGroup tables) {
+void TagCheck::announce_tag(TableGroup tables) {
   const Clock::Length age = launch_.now() - launch_.self.started;
   announce_at_ = launch_.now() + std::min<Clock::Length>(age / 2, std::chrono::minutes(1));
-  bool is_protected = true;
+  bool is_recovered = true;
   for (const IncarnationTable& table : tables) {
     const std::string obstacle =
         table.reports_obstacles ? registry_.recovery_obstacle(table.name) : "";
     if (obstacle.empty()) continue;
-    is_protected = false;
+    is_recovered = false;
     if (obstacles_.insert(obstacle).second)
       log::warn("nothing recovers the jobs that rely on {}: {}", table.name,
                 with_database_in_use(obstacle));
   }
-  if (!is_protected) return;
+  if (!is_recovered) return;
   announce_at_.reset();
-  log::info("the worker is protected, as {} on {}", launch_.self.tag, launch_.self.host);
+  // pg_stat_activity does not show whether the name was set after the login, and so is ignored.
+  log::info(
+      "the database has seen the worker as {} on {}; ql3 doctor shows whether it is protected",
+      launch_.self.tag, launch_.self.host);
 }
 
 void TagCheck::look_for_tag(TableGroup tables, bool is_pooled) {

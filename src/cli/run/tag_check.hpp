@@ -17,7 +17,7 @@ class TagCheck {
   TagCheck(const Launch& launch, Registry& registry) : launch_(launch), registry_(registry) {}
 
   // Call it after each renewal. It does nothing once it has seen all that matters, and logs once
-  // whether the worker is protected. Throws StoreError.
+  // whether the tag has arrived. Throws StoreError.
   void run(TableGroup tables, bool is_pooled);
 
   bool has_arrived() const { return arrived_; }
@@ -27,7 +27,7 @@ class TagCheck {
 
  private:
   void look_for_tag(TableGroup tables, bool is_pooled);
-  void announce_protection(TableGroup tables);
+  void announce_tag(TableGroup tables);
   void look_for_name(TableGroup tables);
   void report_arrival(const TaggedSessions& sessions, bool is_pooled);
   void report_absence(const TaggedSessions& sessions);

@@ -22,6 +22,9 @@ constexpr std::string_view sqlalchemy_remedy =
 constexpr std::string_view ecto_remedy =
     R"(Ecto needs parameters: [application_name: System.get_env("PGAPPNAME", "")])"
     " in config/runtime.exs";
+constexpr std::string_view jdbc_remedy =
+    "pass --tag-url; a JDBC DataSource without a URL needs "
+    R"(setApplicationName(System.getenv("PGAPPNAME")) and setAssumeMinServerVersion("13"))";
 constexpr std::string_view dbos_remedy =
     R"(DBOS needs "db_engine_kwargs": )"
     R"({"connect_args": {"application_name": os.environ.get("PGAPPNAME", "")}})";
@@ -85,7 +88,7 @@ std::string with_name_parameter(std::string_view url, std::size_t separator, std
 std::string tagged_jdbc_url(std::string_view url, std::string_view name) {
   const std::size_t query = std::min(url.find('?'), url.size());
   std::string tagged = with_name_parameter(url, query, "ApplicationName=", name);
-  // Without this, older pgjdbc releases set the name after connecting, as a pooler would.
+  // Without this, pgjdbc sets the name after connecting, as a pooler would.
   if (!tagged.contains("&assumeMinServerVersion=")) {
     tagged += "&assumeMinServerVersion=13";
   }
@@ -119,6 +122,7 @@ TaggedUrl tagged_url(std::string_view url, std::string_view name) {
 std::string tag_remedy(std::string_view session_name, std::string_view url) {
   std::string_view remedy = remedy_in_code(scheme_of_worker_url(url));
   if (session_name.starts_with("dbos_transact")) remedy = dbos_remedy;
+  if (session_name.starts_with("PostgreSQL JDBC Driver")) remedy = jdbc_remedy;
   if (!remedy.empty()) return std::string(remedy);
   if (session_name.starts_with("Supavisor")) {
     return "Supavisor replaces the name; put QL3_WORKER in the worker's own name, and run ql3 "
@@ -127,8 +131,9 @@ std::string tag_remedy(std::string_view session_name, std::string_view url) {
   }
   // The application may add "+asyncpg" to a plain URL, and would then crash with --tag-url.
   return fmt::format(
-      "if its driver ignores PGAPPNAME, pass --tag-url, but {} instead; if a pooler replaces the "
+      "{}if its driver ignores PGAPPNAME, pass --tag-url, but {} instead; if a pooler replaces the "
       "name, use QL3_WORKER with --no-trigger or --worker (docs/2-deploy/drivers.md)",
+      session_name.empty() ? "" : "if the application sets its own application_name, remove that; ",
       sqlalchemy_remedy);
 }
 
