@@ -57,6 +57,7 @@ Finding stranded_of(const presets::Queue& queue, const inspect::Waiting& waiting
               ? "correct --requeue, because its result does not match --waiting"
               : "check that a worker is running and that it fetches what --requeue sets; if the "
                 "queue is only long, add --waiting and --due";
+    fix += ". If --requeue only marks the job for your application's sweep, check that it runs";
   }
   Finding stranded = failure("stranded",
                              fmt::format("job {} was requeued {} and has not started again",

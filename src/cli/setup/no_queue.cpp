@@ -8,7 +8,7 @@
 #include "cli/base/log.hpp"
 #include "cli/presets/registration.hpp"
 #include "cli/presets/table/catalog.hpp"
-#include "cli/presets/table/guess.hpp"
+#include "cli/presets/table/survey.hpp"
 #include "cli/presets/unsupported.hpp"
 #include "cli/base/remedy.hpp"
 #include "client/store_error.hpp"
@@ -81,18 +81,18 @@ void throw_no_queue(Connection& queue, const SetupRequest& request, const Refusa
       "Check that this is the queue's database, and that its migrations have run. For your own "
       "table, pass --table, --running and --requeue; for a view, pass --kind, --view and "
       "--transition.";
-  std::vector<std::string> guesses;
+  std::vector<std::string> likely;
   if (!schema.empty() && !presets::has_schema(queue, schema)) {
     hint = fmt::format("The schema \"{}\" does not exist.", schema);
   } else {
-    guesses = presets::guess_commands(connection_to(request.database), request.command());
+    likely = presets::likely_job_tables(connection_to(request.database), request.command());
   }
-  if (!guesses.empty() && log::is_on_terminal()) {
-    hint = fmt::format("Check one of these guesses, edit it, and run it.\n{}",
-                       fmt::join(guesses, "\n"));
-  } else if (!guesses.empty()) {
-    for (const std::string& guess : guesses) log::warn("possible job table: {}", guess);
-    hint = "Check one of the guesses above, edit it, and run it.";
+  if (!likely.empty() && log::is_on_terminal()) {
+    hint = fmt::format("If one of these tables has your jobs, its command tells more.\n{}",
+                       fmt::join(likely, "\n"));
+  } else if (!likely.empty()) {
+    for (const std::string& line : likely) log::warn("possible job table: {}", line);
+    hint = "If one of the tables above has your jobs, its command tells more.";
   }
   if (const std::string known = kinds_hint(queue); !request.kinds.empty() && !known.empty())
     hint = known + " " + hint;

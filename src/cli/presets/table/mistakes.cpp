@@ -17,13 +17,13 @@ namespace ql3::cli::presets {
 namespace {
 
 void reject_stray_words_in(std::string_view option, const std::string& text, bool is_set_list) {
-  const std::vector<SqlToken> tokens = split_sql(option, text);
-  const std::string marker = input::lower_case(edit_marker);
-  if (std::ranges::any_of(tokens, [&](const SqlToken& each) { return each.is(marker); })) {
+  // Also between quotes, where the server would accept it.
+  if (text.contains(edit_marker)) {
     throw OptionError(option, fmt::format("this is still a template. Check it against the "
                                           "application's code, and replace or remove {}",
                                           edit_marker));
   }
+  const std::vector<SqlToken> tokens = split_sql(option, text);
   const bool has_where = std::ranges::any_of(
       tokens, [](const SqlToken& each) { return each.depth == 0 && each.is("where"); });
   if (!is_set_list) {

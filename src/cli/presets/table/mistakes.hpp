@@ -10,7 +10,7 @@
 
 namespace ql3::cli::presets {
 
-// Stands for what a guess does not know. An option that contains it is rejected.
+// Stands for a value that the user must decide. An option that contains it is rejected.
 inline constexpr std::string_view edit_marker = "EDIT_ME";
 
 // Throws OptionError for an unedited template, and for UPDATE, SET or WHERE in an option.

@@ -12,10 +12,10 @@
 #include "cli/presets/quoting.hpp"
 #include "cli/presets/template.hpp"
 #include "cli/presets/table/catalog.hpp"
-#include "cli/presets/table/guess.hpp"
 #include "cli/presets/table/installed.hpp"
 #include "cli/presets/table/mistakes.hpp"
 #include "cli/presets/table/sql_text.hpp"
+#include "cli/presets/table/survey.hpp"
 #include "cli/presets/table/virtual_columns.hpp"
 #include "cli/presets/unsupported.hpp"
 #include "client/input/names.hpp"
@@ -270,15 +270,13 @@ Queue table_to_attach(const ConnectionOptions& database, const AttachRequest& re
   queue.has_columns = true;
 
   if (description.options.running.empty()) {
-    const std::vector<std::string> guesses = guesses_for_table(database, table, command);
-    if (guesses.size() == 1)
-      throw OptionError("--running", "it is required. Check this guess: " + guesses.front());
+    const std::vector<std::string> lines = survey_table(database, table, command);
     if (log::is_on_terminal()) {
-      throw StoreError("22023", {"--running is required; check one of these guesses", "",
-                                 fmt::to_string(fmt::join(guesses, "\n"))});
+      throw StoreError("22023",
+                       {"--running is required", "", fmt::to_string(fmt::join(lines, "\n"))});
     }
-    for (const std::string& guess : guesses) log::error("{}", guess);
-    throw OptionError("--running", "it is required. Check one of the guesses above");
+    for (const std::string& line : lines) log::error("{}", line);
+    throw OptionError("--running", "it is required. Complete one of the commands above");
   }
   reject_stray_words(description.options);
   require_outcome(description.options, request);
