@@ -20,7 +20,7 @@ from tap import DEADLINE
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-CALLBACK = os.environ.get("QL3_HA_CALLBACK", os.path.join(ROOT, "examples/patroni/ql3-patroni-confirm"))
+CALLBACK = os.path.join(ROOT, "examples/patroni/ql3-patroni-confirm")
 PROGRAMS = ("/usr/bin/patroni", "/usr/bin/etcd", "/usr/bin/etcdctl")
 PREFIX = "/service/ql3"
 PATRONI_LINE = re.compile(r"\S+ \S+,\d+ [A-Z]+: ")

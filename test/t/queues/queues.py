@@ -2,7 +2,7 @@
 
 Five rounds run at once on a shared fleet, so a round starts only one process. The newest release gets ten rounds with the recommended
 setup, or as many as ROUNDS says. It gets two more under ql3 supervise without wrappers, and each older release two of both kinds.
-QL3_STRESS_SEED=N repeats a run's choices.
+QL3_SEED=N repeats a run's choices.
 """
 
 import collections
@@ -23,7 +23,7 @@ sys.path.insert(0, f"{ROOT}/test/queues")
 from workplace import Workplace, worker_of  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
-SEED = int(os.environ.get("QL3_STRESS_SEED", "20261130"))
+SEED = int(os.environ.get("QL3_SEED", "20261130"))
 AT_ONCE = 5
 
 
