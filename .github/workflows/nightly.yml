@@ -15,7 +15,8 @@ jobs:
       matrix:
         targets:
           - check-extended  # includes test/t/clients/once_versions, which tries the clients with today's runtimes and drivers
-          - check-upgrades check-silent-deaths
+          - check-extended QL3_STRESS=full TESTS='release_fleets release_catalogs presets_upgrade silent_deaths' QL3_SAMPLE=all
+          - check-lint
           - check-matrix check-model
           - check-cassert
           - check-portable check-sanitize

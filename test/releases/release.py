@@ -3,17 +3,15 @@
 import atexit
 import json
 import os
-import random
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import psycopg2
-from tap import DEADLINE, EXTENDED, ROOT, SAMPLE, Throwaway, link_or_copy
+from history import HERE, lacks_cli, listed_commits, released_commits, releases_with_cli  # for the tests too  # noqa: F401
+from tap import DEADLINE, ROOT, Throwaway, link_or_copy
 
-HERE = Path(__file__).parent
 PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))
 PROGRAM = os.environ.get("QL3_BIN", f"{ROOT}/build/bin/ql3")
 WORK = Path(os.environ.get("QL3_TMP", f"{ROOT}/build/t"))
@@ -30,27 +28,6 @@ def output(*command, **options):
     if result.returncode:
         raise RuntimeError(f"{command} exited with {result.returncode}:\n{result.stdout}{result.stderr}")
     return result.stdout
-
-
-def listed_commits():
-    return [line for line in (HERE / "commits").read_text().splitlines() if line and not line.startswith("#")]
-
-
-def released_commits():
-    """The latest release, or all in an extended run. QL3_RELEASES selects others."""
-    listed = listed_commits()
-    for commit in listed:
-        if attempt("git", "-C", ROOT, "cat-file", "-e", commit).returncode:
-            print(f"1..0 # SKIP release {commit} is not in this checkout's history: run git fetch --unshallow --tags")
-            sys.exit(0)
-    return os.environ.get("QL3_RELEASES", "").split() or (listed if EXTENDED else listed[-1:])
-
-
-def sampled(commits):
-    """The latest of these releases, and an earlier one that changes with the sample. QL3_STRESS=full selects all."""
-    if os.environ.get("QL3_STRESS") == "full" or os.environ.get("QL3_RELEASES") or not EXTENDED:
-        return commits
-    return [random.Random(SAMPLE).choice(commits[:-1]), commits[-1]]
 
 
 def build(commit):
@@ -84,11 +61,6 @@ def serves_later_catalogs(tree):
 def is_of_this_minor_release(tree):
     ours, theirs = (json.loads(Path(each, "META.json").read_text())["version"].rpartition(".")[0] for each in (ROOT, tree))
     return ours == theirs
-
-
-def has_fleet(commit):
-    """Whether the release has ql3 run and ql3 watch, which keep state outside the extension."""
-    return not attempt("git", "-C", ROOT, "cat-file", "-e", f"{commit}:src/cli/run").returncode
 
 
 def build_cli(commit):
