@@ -22,11 +22,14 @@ Queue with_installed_objects(Queue queue) {
   }
   constexpr int first_revision_with_long_retries = 15;
   if (queue.installed_revision < first_revision_with_long_retries) {
-    for (const char* name : {"_outlives_wrapper", "_postpones_from", "_has_more_attempts",
-                             "_incarnation_leftovers", "_incarnation_holds", "_incarnation_spare",
-                             "_shared_evidence", "_may_be_late", "_claim_turn"})
+    for (const char* name :
+         {"_outlives_wrapper", "_postpones_from", "_has_more_attempts", "_incarnation_leftovers",
+          "_incarnation_holds", "_incarnation_spare", "_may_be_late", "_claim_turn"})
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
+  constexpr int first_revision_with_stop_evidence = 16;
+  if (queue.installed_revision < first_revision_with_stop_evidence)
+    std::erase(queue.preset.objects, queue.preset.prefix() + "_stop_evidence");
   return queue;
 }
 
