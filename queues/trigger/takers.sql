@@ -62,11 +62,19 @@ BEGIN
                  ELSE format('%s %s %s', pg_backend_pid(), moment, mark) END,
             statement_timestamp(), session_user, its_name, inet_client_addr(), pg_backend_pid(),
             its_incarnation, left(its_worker, 255), NULL, 0)
-        ON CONFLICT DO NOTHING;
+        ON CONFLICT (id) DO UPDATE SET noted_at = excluded.noted_at, backend = excluded.backend
+     -- Only for a worker that its wrapper has left behind, because a new time makes a watcher read the source.
+     WHERE CASE WHEN current_setting('transaction_isolation') = 'serializable' THEN its_incarnation IS NOT NULL
+                ELSE (SELECT NOT has_worker FROM ql3_home.incarnations WHERE id = its_incarnation) END;
   EXCEPTION WHEN OTHERS OR assert_failure THEN
     NULL;
   END;
 END $$;
+
+-- The workers that have taken a job after their wrapper left them behind. "ql3 doctor" needs that wrapper's row.
+CREATE VIEW ql3_inline.left_workers AS
+SELECT i.id FROM ql3_home.incarnations AS i JOIN ql3_home.takers AS t USING (id)
+ WHERE i.ended_at IS NULL AND NOT i.has_worker AND t.noted_at > greatest(i.renewed_at, now() - interval '7 days');
 
 -- For the wrapper, which records its worker's exit first where this is true. It calls this for every
 -- tenant's queue, so it must be cheap in a session that has not called it before.

@@ -235,9 +235,12 @@ class WorkerExamination {
       if (taker.role != wrapper.role) return other_role(wrapper, taker.role);
       const Proof proof = row_markers_.contains(wrapper.tag) ? Proof::marked_row : Proof::job;
       if (taker.has_incarnation) return protection_of(wrapper, fleet, proof);
-      return failure("pooler_hides_tag",
-                     "its tag comes through a pooler, which may leave it to another client",
-                     pooler_fix);
+      return failure(
+          "pooler_hides_tag",
+          "its driver or a pooler set its tag after the login, so the tag may be another client's",
+          fmt::format("without a pooler, have the driver send the name when it connects, which in "
+                      "JDBC takes assumeMinServerVersion=13; with one, {}",
+                      pooler_fix));
     }
     if (std::ranges::all_of(queues_, [](const auto& each) { return each.fleet.reads_names; })) {
       if (wrapper.has_seen_tag) return protection_of(wrapper, fleet, Proof::tag_only);
@@ -327,12 +330,6 @@ class WorkerExamination {
     }
   }
 
-  // A pooler keeps the name of a client that has left.
-  static bool has_left_pooler(const Wrapper& wrapper, const Taker& taker) {
-    const bool was_hidden = !taker.has_incarnation && wrapper.ended_age < taker.age;
-    return wrapper.is_pooled || taker.name != wrapper.tag || was_hidden;
-  }
-
   // A wrapper that is connected here, and is not registered, has rejected the queue's owner.
   std::string registration_fix(const SupervisedFleet& queue, const Taker& taker) const {
     const auto connected = std::ranges::count_if(sessions_, [&](const Session& each) {
@@ -347,26 +344,26 @@ class WorkerExamination {
                        queue.fleet.schema);
   }
 
-  // Sessions that are open and have a tag for which no wrapper runs here.
+  // Tags that have taken jobs, and for which no wrapper runs here.
   void report_orphaned_tags(const SupervisedFleet& queue) {
     for (const Taker& taker : queue.fleet.takers) {
       const std::string tag = tag_in(taker.name);
-      const auto known = wrappers_.find(tag);
-      const bool is_known = known != wrappers_.end();
-      if (tag.empty() || (is_known && known->second.second->is_live)) continue;
-      if (is_known && has_left_pooler(*known->second.second, taker)) continue;
-      if (!connected_here_.contains(tag) || !reported_.insert(tag).second) continue;
-      if (!is_known) {
+      if (tag.empty() || reported_.contains(tag)) continue;
+      const bool is_connected = connected_here_.contains(tag);
+      if (const auto known = wrappers_.find(tag); known != wrappers_.end()) {
+        const Wrapper& wrapper = *known->second.second;
+        const std::optional<Finding> finding = survival_of(wrapper, taker, is_connected);
+        if (!finding) continue;
+        findings_.push_back(finding->of(queue.kind, wrapper.host));
+      } else if (is_connected) {
         findings_.push_back({Severity::fail, "wrapper_elsewhere", queue.kind,
                              taker.address.empty() ? "local socket" : taker.address,
                              "took jobs, but its wrapper has not registered in this database",
                              registration_fix(queue, taker)});
-      } else if (known->second.second->has_left_session) {
-        findings_.push_back({Severity::fail, "wrapper_ended", queue.kind,
-                             known->second.second->host,
-                             "is still connected after its wrapper ended",
-                             "wrap the worker itself, not a command that starts it and exits"});
+      } else {
+        continue;
       }
+      reported_.insert(tag);
     }
   }
 

@@ -39,6 +39,9 @@ std::optional<Finding> short_runs_of(const Wrapper& wrapper, std::span<const Wra
 // A warning if a live worker may be presumed dead because its wrapper cannot connect.
 std::optional<Finding> lockout_of(const Wrapper& wrapper);
 
+// A finding if the worker has gone on after its wrapper's end.
+std::optional<Finding> survival_of(const Wrapper& wrapper, const Taker& taker, bool is_connected);
+
 // A wrapper registers with every queue of its database. If there are several, its findings have the
 // kinds whose jobs it has taken, or none.
 std::vector<Finding> examine_workers(std::span<const SupervisedFleet> queues,

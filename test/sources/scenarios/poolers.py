@@ -28,7 +28,7 @@ def name_is_replaced(site):
     site.hold("survivor", "kept", options=("--presume-dead", "60s"), **pooled)
     site.same(site.admin.value("SELECT count(*) FROM pg_stat_activity WHERE datname = %s AND application_name ~ '^ql3(:| run)'",
                                site.database), 0, "no session has a tag")
-    victim.expect("the worker is protected")
+    victim.expect("is protected")
     site.ok("warning" not in victim.output(), "the wrapper has no complaint", victim.output())
     victim.kill()
     site.await_state("lost", "waiting")

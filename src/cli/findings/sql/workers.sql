@@ -37,7 +37,11 @@ SELECT (SELECT coalesce(json_agg(w), '[]') FROM (
                  OR left_at IS NOT NULL AND EXISTS (
                    SELECT FROM (@takers@) AS t JOIN pg_stat_activity AS a ON left(a.application_name, 20) = left(i.id, 20)
                     WHERE left(t.client_name, 20) = left(i.id, 20)
-                      AND (t.noted_at > left_at OR a.pid = t.backend AND a.query_start > left_at)) AS has_left_session,
+                      AND (t.noted_at > left_at OR a.pid = t.backend AND a.query_start > left_at))
+                 -- One that connects for each poll has no session most of the time.
+                 OR left_at IS NOT NULL AND left(i.id, 20) IN (
+                   SELECT left(t.client_name, 20) FROM (@takers@) AS t
+                    WHERE t.noted_at > greatest(left_at, now() - interval '1 hour')) AS has_left_session,
                  date_part('epoch', now() - started_at) AS age, date_part('epoch', lease) AS lease,
                  date_part('epoch', (to_jsonb(i) ->> 'presume_after')::interval) AS presume_after,
                  floor(date_part('epoch', @closed_window@)) AS closed_window
