@@ -278,6 +278,13 @@ def presumption_covers_only_its_worker(world):
     witness.check()
     assert not running(world) and other.column("forfeited"), "each holder of a requeued job must kill its worker"
     assert world.rows(f"SELECT count(*) FROM {HOME}_fences WHERE starts_with(incarnation, %s)", victim.tag) == [(3,)], "each job is fenced"
+    world.rows(f"UPDATE {HOME}_incarnations SET ended_at = now(), released_at = now() WHERE starts_with(id, %s)", victim.tag)
+    later = start(world, 12).take(4)
+    later.vanish()
+    world.wait(20)
+    witness.check()
+    fenced = {tag for (tag,) in world.rows(f"SELECT left(incarnation, 20) FROM {HOME}_fences")}
+    assert (later.tag in fenced, victim.tag in fenced) == (True, False), "the next worker's fence prunes those of one that has ended"
 
 
 @case(*ALONE)

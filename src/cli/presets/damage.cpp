@@ -28,8 +28,10 @@ Queue with_installed_objects(Queue queue) {
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
   constexpr int first_revision_with_stop_evidence = 16;
-  if (queue.installed_revision < first_revision_with_stop_evidence)
-    std::erase(queue.preset.objects, queue.preset.prefix() + "_stop_evidence");
+  if (queue.installed_revision < first_revision_with_stop_evidence) {
+    for (const char* name : {"_stop_evidence", "_prune_fences"})
+      std::erase(queue.preset.objects, queue.preset.prefix() + name);
+  }
   return queue;
 }
 
