@@ -70,7 +70,7 @@ CREATE TABLE IF NOT EXISTS ql3_home.incarnations (
   worker_active_at timestamptz,  -- the last request of a tagged session
   heard_clock      interval,     -- the route's clock when it fell silent
   closed_clock     interval,     -- and when its sessions were gone
-  evicted_at       timestamptz,  -- see leftovers.sql
+  evicted_at       timestamptz,  -- see evictions.sql
   open_sessions    integer[],    -- those that a requeue terminates
   presumption_used boolean NOT NULL DEFAULT false,
 

@@ -107,8 +107,7 @@ BEGIN
                   WHERE incarnation = tag || '/' || session_user::text AND lost_job IS NOT NULL AND outcome IS NULL);
 END $$;
 
--- The wrapper calls this after each renewal, and gets the request that it must obey, if any. It is
--- not part of the renewal, because a 1.1.0 wrapper freezes its worker on an unknown result.
+-- The wrapper calls this after each renewal, and gets the request that it must obey, if any.
 --
 -- A wrapper that passes idle_for can also get a stalled queue's name, with NULL for `overran`. That
 -- row has no grace period while the worker is only a suspect.

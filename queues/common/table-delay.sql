@@ -20,10 +20,6 @@ BEGIN
                   OR NOT ql3_home.excuses_shutdown(its_id, false)));
 END $$;
 
--- With revision 8, a dead worker's jobs may have waited for a turn for longer than the spread lasts. They
--- would all be due at the upgrade, and fail with the bad one. So their offsets count from the upgrade.
-UPDATE ql3_home.turns SET began_at = now() WHERE ql3_given.installed_revision() = 8;
-
 -- The end of the delay of a job with earlier deaths, which counts from `since`. Before the last attempt,
 -- the offset of spread.sql follows. A long job has used up its delay, so its offset counts from the crash.
 -- --fail-when tells only whether this attempt was the last, so only --max-deaths counts here.

@@ -222,8 +222,6 @@ class Rig(QueueFixture):
 
     def host(self, name, habit="polls", route=None, wrapper_route=None, program=PROGRAM, options=PRESUME):
         route = route or self.route()
-        if program != PROGRAM:  # earlier releases lack the flag, and always apply its rule
-            options = [each for each in options if each != "--presume-closed"]
         host = self.start(Host(self, name, habit, route, wrapper_route or route, program, options))
         self.cleanup.callback(lambda: send(host.cut, signal.SIGCONT))
         self.hosts.append(host)

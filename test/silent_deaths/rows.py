@@ -10,7 +10,7 @@ import types
 from pathlib import Path
 
 from probe_server import make_certificate
-from release import build_cli
+from release import build_cli, listed_commits
 from rig import INCARNATIONS, RENEWED, T, new_server, servers_lock, until
 from tap import DEADLINE
 from wrapped import PROGRAM, Logged, Session, send
@@ -530,7 +530,7 @@ def old_preset_and_upgrade(rig):
     rig.open(attacher=build_cli("dcc9155"))
     rig.value("INSERT INTO jobs VALUES (1, 'queued')")
     rig.victim, rig.peers, rig.peer_route = rig.host("victim"), [], None
-    rig.check(rig.victim.expect("as with --no-freeze"), "the wrapper warns")
+    rig.check(rig.victim.expect('recovers no job; run "ql3 setup"'), "the wrapper warns")
     until(rig.runs, "the job to start")
     rig.ql3("attach", "--kind", "jobs", "--yes", QL3_DSN=rig.dsn(rig.own_route))
     rig.settle(rig.victim).vanish()
@@ -539,12 +539,10 @@ def old_preset_and_upgrade(rig):
 
 
 def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
-    """1.11.1 has no --presume-closed, so both wrappers have only the options that they share."""
-    previous, options = build_cli("8c285613"), ("--presume-dead", f"{T}s")
+    previous = build_cli(listed_commits()[-1])
     rig.open(attacher=previous)
     rig.peer_program = PROGRAM if victim_is_old else previous
-    victim = rig.cast(program=previous if victim_is_old else PROGRAM, options=options,
-                      sign="backend IS NOT NULL" if victim_is_old else f"tag_seen AND {RENEWED}")
+    victim = rig.cast(program=previous if victim_is_old else PROGRAM)
     if is_upgraded:
         rig.ql3("attach", "--kind", "jobs", "--yes", QL3_DSN=rig.dsn(rig.own_route))
         rig.await_return(victim)
@@ -552,7 +550,7 @@ def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
         rig.excused.add("preset_outdated")
     victim.vanish()
     rig.event()
-    rig.expect_rerun("closed" if victim_is_old else "silent")
+    rig.expect_rerun("closed")
 
 
 for victim_is_old, is_upgraded in itertools.product((True, False), repeat=2):

@@ -21,7 +21,7 @@ class ScriptedRegistry final : public Registry {
       : Registry(launch), clock_(clock) {}
 
   std::vector<IncarnationTable> tables() override {
-    return {{.name = "ql3_incarnations", .trusted = true, .can_presume = true}};
+    return {{.name = "ql3_incarnations", .trusted = true}};
   }
   Route enroll(const std::string& /*table*/, const Incarnation& /*incarnation*/) override {
     ++enrollments;

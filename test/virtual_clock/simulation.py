@@ -33,7 +33,7 @@ class Host:
     route: "direct", "proxy" or "pooler".
     patience: --presume-dead, with --presume-closed. Without it, `freezes` chooses between the lease and --no-freeze.
 
-    Every third wrapper is of release 1.6.0, and has no quiet renewal.
+    Every third wrapper makes no quiet renewal, as after an error.
     """
 
     def __init__(self, world, habit="polls", route="direct", patience=T, freezes=False, pool=1):

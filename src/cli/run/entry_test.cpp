@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <system_error>
 
@@ -14,9 +15,19 @@ namespace ql3::cli::wrapper {
 
 namespace {
 
-bool takes_entry_tests(const Registration& registration) {
-  return registration.table.notes_shutdowns;
+// The result of a test connection.
+enum class Entry : std::uint8_t { admitted, login_rejected, no_connection };
+
+void report_entry(Registry& registry, TableGroup tables, Entry entry) {
+  const char* const failure = entry == Entry::login_rejected ? "'login'" : "'connection'";
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_entry($1::text, {})::text, NULL, NULL", prefix,
+                       entry == Entry::admitted ? "NULL" : failure);
+  };
+  registry.call_each(tables, branch, false);
 }
+
+bool takes_entry_tests(const Registration& registration) { return registration.table.is_preset; }
 
 // A password in the connection string or the environment can expire while the session lasts. That
 // must show before the session is lost.
@@ -34,7 +45,7 @@ std::optional<StoreError> try_entry(const Launch& launch, Registrations tables) 
   std::optional<StoreError> refusal;
   in_groups(
       tables, takes_entry_tests,
-      [&](TableGroup group) { fresh.report_entry(group, Entry::admitted); },
+      [&](TableGroup group) { report_entry(fresh, group, Entry::admitted); },
       [&](const std::string& /*table*/, const StoreError& error) {
         if (is_connection_failure(error)) refusal = error;
       });
@@ -66,7 +77,7 @@ void EntryTest::run(bool is_needed) {
   is_reported_ = true;
   const Entry entry = is_rejected_login(*refusal_) ? Entry::login_rejected : Entry::no_connection;
   in_groups(
-      tables_, takes_entry_tests, [&](TableGroup group) { registry_.report_entry(group, entry); },
+      tables_, takes_entry_tests, [&](TableGroup group) { report_entry(registry_, group, entry); },
       [this](const std::string& /*table*/, const StoreError& /*error*/) { is_reported_ = false; });
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/base/log.hpp"
 #include "client/store_error.hpp"
@@ -30,6 +31,65 @@ Clock::Length thread_cpu_time() {
 
 Milliseconds time_since(Clock::Time time) {
   return std::chrono::ceil<Milliseconds>(BootClock::now() - time);
+}
+
+constexpr const char* own_sessions_query = R"(
+SELECT pid, (1000 * pg_catalog.date_part('epoch', pg_catalog.now() - backend_start))::bigint,
+       pg_catalog.starts_with(state, 'idle') IS TRUE,
+       client_addr IS NOT DISTINCT FROM pg_catalog.inet_client_addr()
+  FROM pg_catalog.set_config('role', 'none', true) AS login,
+       LATERAL (SELECT * FROM pg_catalog.pg_stat_activity WHERE login IS NOT NULL OFFSET 0) AS s
+ WHERE application_name = $1::text AND usename = session_user AND datname = current_catalog
+   AND backend_type = 'client backend')";
+
+std::vector<OwnSession> own_sessions(Registry& registry) {
+  const Result result = registry.query(own_sessions_query, {registry.tag()});
+  const bool uses_tcp = registry.connection().endpoint().socket_file.empty();
+  std::vector<OwnSession> found;
+  found.reserve(static_cast<std::size_t>(result.rows()));
+  for (int row = 0; row < result.rows(); ++row) {
+    found.push_back({static_cast<pid_t>(result.integer(row, 0)),
+                     Milliseconds(result.integer(row, 1)), result.boolean(row, 2),
+                     uses_tcp && result.boolean(row, 3)});
+  }
+  return found;
+}
+
+void report_candidates(Registry& registry, TableGroup tables, std::span<const LostCandidate> lost) {
+  const auto age = [now = BootClock::now()](Clock::Time time) {
+    return (now - time) / Milliseconds(1);
+  };
+  std::string list;
+  for (const LostCandidate& each : lost) {
+    list += fmt::format("{}[{}, {}, {}, {}]", list.empty() ? "" : ", ", age(each.from),
+                        age(each.until), age(each.ended_at), each.was_last);
+  }
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_candidates($1::text, '[{}]'::jsonb)::text, NULL, NULL", prefix, list);
+  };
+  registry.call_each(tables, branch, false);
+}
+
+// Returns whether one of the sources can use the ends of sessions.
+bool report_children(Registry& registry, TableGroup tables, const ChildReport& report) {
+  std::vector<std::string> ends;
+  ends.reserve(report.ended.size());
+  for (const ChildReport::End& end : report.ended) {
+    ends.push_back(fmt::format(R"({{"is_session": {}, "pid": {}, "age": {}}})", end.is_session,
+                               end.pid, end.age.count()));
+  }
+  const std::string arguments =
+      fmt::format("$1::text, {}, {}::integer[], '[{}]'::pg_catalog.jsonb", report.forks,
+                  report.alive ? fmt::format("'{{{}}}'", fmt::join(*report.alive, ",")) : "NULL",
+                  fmt::join(ends, ","));
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
+    return fmt::format("{}_children({})::text, NULL, NULL", prefix, arguments);
+  };
+  const Result result = registry.call_each(tables, branch, false);
+  for (int row = 0; row < result.rows(); ++row) {
+    if (result.text(row, 1) == "true") return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -75,7 +135,7 @@ void PoolWatch::report(bool follows_renewal) {
 
 void PoolWatch::compare_sessions() {
   const Clock::Time asked = BootClock::now();
-  const std::vector<OwnSession> sessions = registry_.own_sessions();
+  const std::vector<OwnSession> sessions = own_sessions(registry_);
   const Clock::Time answered = BootClock::now();
   scan();
   // Jobs open other sockets all the time, and those must not each cost a statement.
@@ -103,8 +163,8 @@ ChildReport PoolWatch::current_report() const {
 void PoolWatch::send_candidates() {
   bool is_delivered = true;
   in_groups(
-      tables_, [](const Registration& each) { return each.table.wrappers_can_recover; },
-      [this](TableGroup group) { registry_.report_candidates(group, candidates_.lost()); },
+      tables_, [](const Registration& each) { return each.table.is_preset; },
+      [this](TableGroup group) { report_candidates(registry_, group, candidates_.lost()); },
       [&](const std::string& table, const StoreError& error) {
         is_delivered = false;
         warnings_.warn(
@@ -117,9 +177,9 @@ void PoolWatch::send() {
   has_reported_pool_ = children_.forks();
   bool is_delivered = true;
   in_groups(
-      tables_, [](const Registration& each) { return each.table.can_presume; },
+      tables_, [](const Registration& each) { return each.table.is_preset; },
       [this](TableGroup group) {
-        const bool uses_sessions = registry_.report_children(group, current_report());
+        const bool uses_sessions = report_children(registry_, group, current_report());
         tracks_sessions_ = tracks_sessions_ || (uses_sessions && children_.forks());
       },
       [&](const std::string& table, const StoreError& error) {

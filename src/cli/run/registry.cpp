@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
+#include <unistd.h>
 
 #include "cli/run/server_response.hpp"
 #include "client/base/text.hpp"
@@ -127,18 +127,12 @@ std::vector<IncarnationTable> Registry::tables() {
     if (flag("is_trusted")) trusted_.insert(oid);
     found.push_back({.name = text("name"),
                      .trusted = trusted_.contains(oid),
-                     .has_stops = flag("has_stops"),
-                     .can_presume = flag("can_presume"),
+                     .is_preset = flag("is_preset"),
+                     .is_outdated = flag("is_outdated"),
                      .is_crowded = flag("is_crowded"),
                      .reads_names = flag("reads_names"),
-                     .notes_shutdowns = flag("notes_shutdowns"),
-                     .stops_fenced_workers = flag("stops_fenced_workers"),
-                     .wrappers_can_recover = flag("wrappers_can_recover"),
-                     .has_quiet_renewal = flag("has_quiet_renewal"),
-                     .reports_obstacles = flag("reports_obstacles"),
-                     .notes_takers = flag("notes_takers"),
-                     .notes_leftovers = flag("notes_leftovers"),
                      .spares_sessions = flag("spares_sessions"),
+                     .reports_obstacles = flag("is_preset"),
                      .queue_schema = text("queue_schema")});
     seen_catalog_ = listed_catalog_ = text("catalog_mark");
   }
@@ -174,17 +168,14 @@ std::vector<Renewal> Registry::renew(TableGroup tables, const RenewalTerms& term
                                             {"missing", Renewed::missing}};
   const std::string patience = patience_of(terms);
   const auto branch = [&](const IncarnationTable& table, std::string_view prefix) {
-    if (!table.can_presume) {
+    if (!table.is_preset) {
       return fmt::format("{}_renew($1::text, {}), 'false', NULL", prefix, terms.will_freeze);
     }
-    const std::string is_due =
-        table.wrappers_can_recover
-            ? fmt::format("{}_due($1::text, {})::text", prefix, launch_.has_worker())
-            : "NULL";
     return fmt::format(
-        "result, is_witness::text, {} FROM {}_attend($1::text, {}, {}::interval, {}, {}, {})",
-        is_due, prefix, terms.will_freeze, patience, terms.end_is_sign, terms.tag_seen,
-        terms.reconnected);
+        "result, is_witness::text, {0}_due($1::text, {1})::text"
+        " FROM {0}_attend($1::text, {2}, {3}::interval, {4}, {5}, {6})",
+        prefix, launch_.has_worker(), terms.will_freeze, patience, terms.end_is_sign,
+        terms.tag_seen, terms.reconnected);
   };
   const Result result = call_each(tables, branch, terms.is_durable, catalog_mark);
   // Someone cancelled the wait. The renewal is visible, but a failover could lose it.
@@ -222,12 +213,12 @@ std::vector<bool> Registry::renew_quietly(TableGroup tables, const RenewalTerms&
 
 void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_for,
                           StopRequests& into) {
-  const auto branch = [&](const IncarnationTable& table, std::string_view prefix) {
+  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
     return fmt::format(
-        "* FROM (SELECT job, grace_ms::text, overran::text FROM {}_stop($1::text, {}{}) AS s"
-        " ORDER BY s.grace_ms LIMIT 1) AS soonest",
-        prefix, stopping,
-        table.notes_shutdowns ? fmt::format(", interval '{} ms'", idle_for.count()) : "");
+        "* FROM (SELECT job, grace_ms::text, overran::text"
+        " FROM {}_stop($1::text, {}, interval '{} ms') AS s ORDER BY s.grace_ms LIMIT 1) AS "
+        "soonest",
+        prefix, stopping, idle_for.count());
   };
   const Result result = call_each(tables, branch, false);
   for (int row = 0; row < result.rows(); ++row) {
@@ -248,71 +239,6 @@ void Registry::take_stops(TableGroup tables, bool stopping, Milliseconds idle_fo
   }
 }
 
-bool Registry::is_fenced(const std::string& table) {
-  return call(table, "fenced($1::text)", {launch_.self.tag}).boolean(0, 0);
-}
-
-void Registry::report_candidates(TableGroup tables, std::span<const LostCandidate> lost) {
-  const auto age = [now = BootClock::now()](Clock::Time time) {
-    return (now - time) / Milliseconds(1);
-  };
-  std::string list;
-  for (const LostCandidate& each : lost) {
-    list += fmt::format("{}[{}, {}, {}, {}]", list.empty() ? "" : ", ", age(each.from),
-                        age(each.until), age(each.ended_at), each.was_last);
-  }
-  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
-    return fmt::format("{}_candidates($1::text, '[{}]'::jsonb)::text, NULL, NULL", prefix, list);
-  };
-  call_each(tables, branch, false);
-}
-
-Milliseconds Registry::idle_time(TableGroup tables, Milliseconds longest) {
-  const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
-    if (table.notes_shutdowns) return fmt::format("{}_idle($1::text)::text, NULL, NULL", prefix);
-    return fmt::format("CASE WHEN {}_has_job($1::text) THEN '0' END, NULL, NULL", prefix);
-  };
-  const Result result = call_each(tables, branch, false);
-  for (int row = 0; row < result.rows(); ++row) {
-    if (!result.is_null(row, 1)) longest = std::min(longest, Milliseconds(result.integer(row, 1)));
-  }
-  return std::max(longest, Milliseconds(0));
-}
-
-Turn Registry::witness(TableGroup tables) {
-  const auto branch = [](const IncarnationTable& table, std::string_view prefix) {
-    if (!table.notes_shutdowns)
-      return fmt::format("{}_witness($1::text)::text, NULL, NULL", prefix);
-    return fmt::format(
-        "wait_ms::text, needs_entry::text, session FROM {}_turn($1::text, true)"
-        " LEFT JOIN pg_catalog.unnest(terminated) AS session ON true",
-        prefix);
-  };
-  const Result result = call_each(tables, branch, false);
-  Turn turn;
-  for (int row = 0; row < result.rows(); ++row) {
-    if (result.integer(row, 0) < 0) continue;
-    if (!result.is_null(row, 1)) {
-      const Milliseconds wait(result.integer(row, 1));
-      turn.wait = std::min(wait, turn.wait.value_or(wait));
-    }
-    turn.needs_entry = turn.needs_entry || result.text(row, 2) == "true";
-    if (!result.is_null(row, 3)) {
-      turn.terminated.push_back(ascii_text(clean_text(result.text(row, 3), 100)));
-    }
-  }
-  return turn;
-}
-
-void Registry::report_entry(TableGroup tables, Entry entry) {
-  const char* const failure = entry == Entry::login_rejected ? "'login'" : "'connection'";
-  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
-    return fmt::format("{}_entry($1::text, {})::text, NULL, NULL", prefix,
-                       entry == Entry::admitted ? "NULL" : failure);
-  };
-  call_each(tables, branch, false);
-}
-
 void Registry::report_shutdown(TableGroup tables, Clock::Time until) {
   const auto left = std::chrono::floor<Milliseconds>(until - BootClock::now());
   const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
@@ -321,29 +247,8 @@ void Registry::report_shutdown(TableGroup tables, Clock::Time until) {
   call_each(tables, branch, false);
 }
 
-bool Registry::report_children(TableGroup tables, const ChildReport& report) {
-  std::vector<std::string> ends;
-  ends.reserve(report.ended.size());
-  for (const ChildReport::End& end : report.ended) {
-    ends.push_back(fmt::format(R"({{"is_session": {}, "pid": {}, "age": {}}})", end.is_session,
-                               end.pid, end.age.count()));
-  }
-  const std::string arguments =
-      fmt::format("$1::text, {}, {}::integer[], '[{}]'::pg_catalog.jsonb", report.forks,
-                  report.alive ? fmt::format("'{{{}}}'", fmt::join(*report.alive, ",")) : "NULL",
-                  fmt::join(ends, ","));
-  const auto branch = [&](const IncarnationTable& /*table*/, std::string_view prefix) {
-    return fmt::format("{}_children({})::text, NULL, NULL", prefix, arguments);
-  };
-  const Result result = call_each(tables, branch, false);
-  for (int row = 0; row < result.rows(); ++row) {
-    if (result.text(row, 1) == "true") return true;
-  }
-  return false;
-}
-
 void Registry::report_leftovers(const IncarnationTable& table, int wait_status, bool stays) {
-  if (!table.notes_leftovers) return;
+  if (!table.is_preset) return;
   call(table.name, "leftovers($1::text, $2::integer, $3::boolean)",
        {launch_.self.tag, std::to_string(wait_status), fmt::to_string(stays)});
 }
@@ -381,6 +286,28 @@ TaggedSessions Registry::sessions() {
 
 bool Registry::has_job(const std::string& table) {
   return call(table, "has_job($1::text) IS TRUE", {launch_.self.tag}).boolean(0, 0);
+}
+
+bool Registry::find_use(const IncarnationTable& table) {
+  if (used_.contains(table.name)) return true;
+  const bool is_used = table.is_preset && !table.reads_names
+                           ? call(table.name, "took($1::text)", {launch_.self.tag}).boolean(0, 0)
+                           : has_job(table.name);
+  if (is_used) used_.insert(table.name);
+  return is_used;
+}
+
+std::string Registry::recovery_obstacle(const std::string& table) {
+  return std::string(call(table, "obstacle()", {}).text(0, 0));
+}
+
+bool Registry::is_unproxied() {
+  const Result result = query("SELECT pg_catalog.inet_client_port()", {});
+  const Connection::Endpoint own = connection_.endpoint();
+  if (!result.is_null(0, 0)) return result.integer(0, 0) == own.local_port;
+  // A proxy such as Cloud SQL's can have a Unix socket at both ends. Only the server itself keeps
+  // a lock file beside its socket.
+  return !own.socket_file.empty() && access((own.socket_file + ".lock").c_str(), F_OK) == 0;
 }
 
 }  // namespace ql3::cli::wrapper

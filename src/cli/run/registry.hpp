@@ -1,4 +1,5 @@
-// The wrapper's statements. A database has one table of incarnations for each queue.
+// The wrapper's connection, and its worker's row in the tables of incarnations. A database has one
+// table of incarnations for each queue.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,6 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/run/candidates.hpp"
 #include "cli/run/launch.hpp"
 #include "cli/run/lease.hpp"
 #include "client/connection.hpp"
@@ -19,20 +19,15 @@
 namespace ql3::cli::wrapper {
 
 struct IncarnationTable {
-  std::string name;              // qualified and quoted for SQL
-  bool trusted = false;          // its owner's functions may run with the worker's privileges
-  bool has_stops = false;        // false for a preset of release 1.1.0
-  bool can_presume = false;      // false for one of 1.2.0 too, and for a custom source
+  std::string name;      // qualified and quoted for SQL
+  bool trusted = false;  // its owner's functions may run with the worker's privileges
+  bool is_preset =
+      false;  // of this release or the last; any other has only queues/common/leases.sql
+  bool is_outdated = false;      // an older preset, which is served like a custom source
   bool is_crowded = false;       // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;      // its source finds QL3_WORKER in the job's row, and needs no tag
-  bool notes_shutdowns = false;  // it also takes test connections, and times stalls
-  bool stops_fenced_workers = false;
-  bool wrappers_can_recover = false;  // they can also report lost candidates
-  bool has_quiet_renewal = false;
-  bool reports_obstacles = false;  // it reports whether anything recovers its jobs
-  bool notes_takers = false;       // it tells cheaply whether a worker has taken a job
-  bool notes_leftovers = false;
-  bool spares_sessions = false;
+  bool spares_sessions = false;  // ql3 setup does not add that function to a custom source
+  bool reports_obstacles = false;
   std::string queue_schema = {};
 };
 
@@ -59,21 +54,11 @@ struct Renewal {
   bool is_quiet = false;      // no request to stop the worker is waiting
 };
 
-// What a witness learns in its turn.
-struct Turn {
-  std::optional<Milliseconds> wait;     // until it should look again, if before its next turn
-  bool needs_entry = false;             // a presumption is near, and needs a test connection
-  std::vector<std::string> terminated;  // sessions, each as "PID of worker TAG"
-};
-
 struct StopRequests {
   std::vector<Lease::Stop> stops;
   bool is_restart = false;  // one of them is that of --restart-stalled
   bool is_suspect = false;  // such a stop may follow if the worker stays idle
 };
-
-// The result of a test connection.
-enum class Entry { admitted, login_rejected, no_connection };
 
 // How the wrapper's own connection reaches the server.
 enum class Route {
@@ -94,45 +79,6 @@ struct TaggedSessions {
   bool lasting;               // a tagged one from the wrapper's address, older than a second
 };
 
-// A session that the worker has opened directly.
-struct OwnSession {
-  pid_t backend = 0;
-  Milliseconds age{};
-  bool is_idle = false;
-  bool is_tcp = false;  // it comes the same way as the wrapper's, which uses TCP
-};
-
-// The arguments of incarnation_children in queues/common/children.sql.
-struct ChildReport {
-  struct End {
-    bool is_session = false;
-    pid_t pid = 0;
-    Milliseconds age{};
-  };
-
-  bool forks = false;
-  std::optional<std::vector<pid_t>> alive;
-  std::vector<End> ended;
-};
-
-// The result of incarnation_recover in queues/common/recovery-check.sql.
-struct Check {
-  enum class Next : std::uint8_t { done, more, busy };
-  enum class Fate : std::uint8_t { requeued, ended, error, left };
-
-  struct Job {
-    std::string id;
-    Fate fate = Fate::error;
-    std::string reason;
-    bool is_postponed = false;
-  };
-
-  Next next = Next::done;
-  std::string kind;
-  std::int64_t recovered = 0;
-  std::vector<Job> jobs;  // only some
-};
-
 // Every call is one statement without session state, can be repeated, and throws StoreError.
 // Only a durable renewal waits for a synchronous standby.
 // Thread rule: one thread at a time.
@@ -151,25 +97,10 @@ class Registry {
   std::vector<bool> renew_quietly(TableGroup tables, const RenewalTerms& terms);
   // Accepts the requests to stop the worker. `stopping`: the wrapper has already accepted one.
   void take_stops(TableGroup tables, bool stopping, Milliseconds idle_for, StopRequests& into);
-  void report_candidates(TableGroup tables, std::span<const LostCandidate> lost);
-  bool is_fenced(const std::string& table);
-  // The time since the worker last took a job, up to `longest`; zero if it may have one.
-  Milliseconds idle_time(TableGroup tables, Milliseconds longest);
-  // Checks on the late wrappers.
-  Turn witness(TableGroup tables);
-  void report_entry(TableGroup tables, Entry entry);
   // An end of the worker up to `until` is a shutdown.
   void report_shutdown(TableGroup tables, Clock::Time until);
-  // Returns whether one of the sources can use the ends of sessions.
-  bool report_children(TableGroup tables, const ChildReport& report);
   // The command has exited and left processes behind. `stays`: the wrapper keeps watching them.
   void report_leftovers(const IncarnationTable& table, int wait_status, bool stays);
-  std::vector<OwnSession> own_sessions();
-  // The sessions with an ended worker's tag that a live process of this host has open.
-  std::vector<pid_t> sessions_of_others(const Incarnation& ended);
-  // No release terminates them.
-  void spare(const IncarnationTable& table, const Incarnation& ended,
-             std::span<const pid_t> sessions);
   void record_exit(const std::string& table, const Incarnation& incarnation, int wait_status);
   // Whether the table has the incarnation, or a job names it. Records its exit in the first case.
   bool knows_ended(const std::string& table, const Incarnation& incarnation, int wait_status);
@@ -178,25 +109,24 @@ class Registry {
   void prune(const std::string& table);
   virtual TaggedSessions sessions();
   bool has_job(const std::string& table);
-  // Also true for a job whose source names another of its holders or none, and while one of the
-  // `busy` sessions could take a job.
-  bool may_hold_job(const IncarnationTable& table, std::span<const pid_t> busy);
-  // The active tagged sessions whose statement or transaction is older than this.
-  std::vector<pid_t> busy_sessions(Milliseconds longer_than);
   // Whether the server sees this process's own socket, and not that of a proxy.
   virtual bool is_unproxied();
-
-  // The rest are in registry_recovery.cpp.
   // Whether the worker has taken a job in this queue. From then on, tables() lists it first.
   bool find_use(const IncarnationTable& table);
-  // The tables in which this wrapper has got the turn to recover jobs.
-  std::vector<std::string> offer_recovery(TableGroup tables);
-  Check recover(const std::string& table);
-  void report_failed_check(const std::string& table, const std::string& cause);
   // Why nothing recovers the jobs, or an empty string.
   std::string recovery_obstacle(const std::string& table);
-  // The time until the first presumption that a running job awaits.
-  std::optional<Milliseconds> awaited_presumption(const std::string& table);
+
+  // For the calls that only one of the wrapper's duties makes.
+  const std::string& tag() const { return launch_.self.tag; }
+  Connection& connection() { return connection_; }
+  // The rest of a SELECT with three text columns, given the start of the table's function names.
+  using Branch = std::function<std::string(const IncarnationTable&, std::string_view)>;
+  Result query(const std::string& statement, std::initializer_list<Parameter> parameters);
+  Result call(std::string_view table, std::string_view function,
+              std::initializer_list<Parameter> parameters);
+  // The rows begin with the table's position. One more row has -1 and the text of `extra`.
+  Result call_each(TableGroup tables, const Branch& branch, bool is_durable,
+                   std::string_view extra = "NULL");
 
   // Grows whenever the connection may have been lost.
   int breaks() const { return breaks_; }
@@ -205,16 +135,6 @@ class Registry {
   void disconnect();
 
  private:
-  // The rest of a SELECT with three text columns, given the start of the table's function names.
-  using Branch = std::function<std::string(const IncarnationTable&, std::string_view)>;
-
-  Result query(const std::string& statement, std::initializer_list<Parameter> parameters);
-  Result call(std::string_view table, std::string_view function,
-              std::initializer_list<Parameter> parameters);
-  // The rows begin with the table's position. One more row has -1 and the text of `extra`.
-  Result call_each(TableGroup tables, const Branch& branch, bool is_durable,
-                   std::string_view extra = "NULL");
-
   const Launch& launch_;
   bool missed_standby_ = false;
   Connection connection_;

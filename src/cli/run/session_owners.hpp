@@ -13,9 +13,17 @@
 #include <vector>
 
 #include "cli/run/children.hpp"
-#include "cli/run/registry.hpp"
+#include "client/duration.hpp"
 
 namespace ql3::cli::wrapper {
+
+// A session that the worker has opened directly.
+struct OwnSession {
+  pid_t backend = 0;
+  Milliseconds age{};
+  bool is_idle = false;
+  bool is_tcp = false;  // it comes the same way as the wrapper's, which uses TCP
+};
 
 struct LostSession {
   pid_t backend = 0;

@@ -179,8 +179,9 @@ def job_was_withdrawn_before_the_upgrade(site):
         # The preset of 1.8.0 needs a retry that raises the conflict with a waiting job, as it does before Procrastinate 3.12.
         schema = (INSTALLED / "procrastinate_3_4/procrastinate/sql/schema.sql").read_text()
         site.db.rows("CREATE OR REPLACE " + re.search(r"FUNCTION procrastinate_retry_job_v2\(.*?\n\$\$;", schema, re.DOTALL)[0])
-    site.execute(build_cli("92c2d549"), "setup", "--yes", *site.source.watch_options, "--max-deaths", "2")
-    site.stand_by()
+    released = build_cli("92c2d549")
+    site.execute(released, "setup", "--yes", *site.source.watch_options, "--max-deaths", "2")
+    site.stand_by(program=released)
     site.hold("first", "other").kill()
     site.await_state("other", "waiting")
     withdraw_and_kill(site, "failed")

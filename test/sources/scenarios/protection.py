@@ -161,12 +161,12 @@ def preset_calls_no_overload(site):
 
 @scenario(alone, in_a_table, no_watcher=True, extended=True)
 def upgrade_activates_the_limit(site):
-    released = build_cli("1d5ed872")  # the only release whose wrappers recover without enforcing the limit
+    released = build_cli("1d5ed872")  # the only release whose preset recovers without enforcing the limit
     site.execute(released, "setup", "--yes", *site.source.watch_options, "--max-runtime", "1s")
-    worker = site.hold("old", "hung", program=released)
+    worker = site.hold("old", "hung")
     site.ok("preset_outdated" in findings(site, "fail"), "doctor asks for the setup")
     site.has(site.ql3("setup", "--yes"), "had no effect without a watcher", "the upgrade says that it activates the limit")
-    site.ok(worker.expect("has overrun --max-runtime"), "which a wrapper of that release then enforces")
+    site.ok(worker.expect("has overrun --max-runtime"), "which the running wrapper then enforces")
 
 
 @scenario(only("oban", because="the check reads only the trigger's text"), only("no_watcher", because="the check needs no supervisor"), no_watcher=True)

@@ -96,7 +96,7 @@ def spread_begins_at_the_upgrade(site):
     released = build_cli("1dddebd2")
     site.execute(released, "attach", *site.source.attach_options, *spread.LIMIT, "--install-only", "--yes")
     site.execute(released, "setup", "--yes")
-    site.stand_by()
+    site.stand_by(program=released)
     site.hold("survivor", "kept")
     spread.die_once(site, *spread.JOBS)
     site.hold("second", *spread.JOBS).kill()

@@ -139,9 +139,9 @@ class Site(QueueDatabase):
         self.outcome.supervisors.append(self.supervisor)
         return self.supervisor
 
-    def stand_by(self, *options, **environment):
+    def stand_by(self, *options, program=PROGRAM, **environment):
         """A wrapper whose worker takes no job."""
-        wrapper = self.start(PROGRAM, "run", *(options or ("--no-freeze", "--lease", "6s")), "--", "sleep", "600", kind=Worker, **environment)
+        wrapper = self.start(program, "run", *(options or ("--no-freeze", "--lease", "6s")), "--", "sleep", "600", kind=Worker, **environment)
         self.await_renewal(wrapper)
         return wrapper
 

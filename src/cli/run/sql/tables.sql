@@ -1,4 +1,4 @@
--- The tables of incarnations, and what their revisions can do.
+-- The tables of incarnations, and what they belong to. The presets of 1.13.0 were the first with incarnation_holds.
 --
 -- Any role could create objects with these names, and the wrapper would run its code. Without
 -- --schema, a table is therefore trusted only if the worker's role already depends on its owner.
@@ -13,28 +13,18 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
        OR home.nspname = ANY (pg_catalog.current_schemas(false))
           AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE') AS is_trusted,
        c.oid,
-       '_incarnation_stop' = ANY (suffixes) AS has_stops,
-       '_incarnation_attend' = ANY (suffixes) AS can_presume,
+       '_incarnation_holds' = ANY (suffixes) AS is_preset,
+       '_incarnation_holds' <> ALL (suffixes) AND c.relname <> 'ql3_incarnations' AS is_outdated,
        c.reltuples > 10000 AS is_crowded,
        {} AS catalog_mark,
        '_tag_in' = ANY (suffixes) AS reads_names,
-       '_incarnation_shutdown' = ANY (suffixes) AS notes_shutdowns,
-       '_incarnation_fenced' = ANY (suffixes) AS stops_fenced_workers,
-       '_incarnation_recover' = ANY (suffixes) AS wrappers_can_recover,
-       '_incarnation_quiet' = ANY (suffixes) AND '_incarnation_catalog' = ANY (suffixes) AS has_quiet_renewal,
-       '_incarnation_obstacle' = ANY (suffixes) AS reports_obstacles,
-       '_incarnation_took' = ANY (suffixes) AS notes_takers,
-       '_incarnation_leftovers' = ANY (suffixes) AS notes_leftovers,
        '_incarnation_spare' = ANY (suffixes) AS spares_sessions,
        home.nspname AS queue_schema
   FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
        SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
-         FROM (VALUES ('_incarnation_stop'), ('_incarnation_attend'), ('_tag_in'),
-                      ('_incarnation_shutdown'), ('_incarnation_fenced'), ('_incarnation_recover'),
-                      ('_incarnation_quiet'), ('_incarnation_catalog'), ('_incarnation_obstacle'),
-                      ('_incarnation_took'), ('_incarnation_leftovers'), ('_incarnation_spare')) AS wanted (suffix)
+         FROM (VALUES ('_incarnation_holds'), ('_tag_in'), ('_incarnation_spare')) AS wanted (suffix)
         WHERE (SELECT true FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
