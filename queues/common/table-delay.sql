@@ -16,7 +16,7 @@ BEGIN
             LEFT JOIN ql3_home.child_exits AS child
                    ON (child.incarnation, child.is_session, child.pid) = (i.id, false, its_pid) AND child.ended_at >= since
            WHERE i.id = worker AND ql3_home.stop_effect_on(worker, its_id, since) IS NULL
-             AND (i.shutdown_until IS NULL OR i.id NOT IN (SELECT ql3_home.shut_down())
+             AND (i.shutdown_until IS NULL OR NOT EXISTS (SELECT FROM ql3_home.shut_down() AS ended WHERE ended = worker COLLATE "C")
                   OR NOT ql3_home.excuses_shutdown(its_id, false)));
 END $$;
 

@@ -29,7 +29,7 @@ Queue with_installed_objects(Queue queue) {
   }
   constexpr int first_revision_with_stop_evidence = 16;
   if (queue.installed_revision < first_revision_with_stop_evidence) {
-    for (const char* name : {"_stop_evidence", "_prune_fences"})
+    for (const char* name : {"_stop_evidence", "_prune_fences", "_live_wrappers"})
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
   return queue;
