@@ -82,6 +82,8 @@ SELECT ql3_dispatch_permit('prune', 'closed', 'w', tok(17), tok(117));
 SELECT ql3_dispatch_permit('prune', 'conflict', 'w', tok(18), tok(118));
 SELECT st('done', 11, 'succeeded'), st('failed', 12, 'failed'), st('unknown', 13, 'unknown'), st('free', 16, 'not_sent'),
        st('closed', 17, 'not_sent'), st('conflict', 18, 'succeeded'), st('retried', 19, 'not_sent'), st('judged', 20, 'unknown');
+-- Before 1.14.0, a not_sent without the permit's id closed the item.
+UPDATE ql3.dispatches SET state = 'not_sent', writer_outcome = 'not_sent', concluded_at = clock_timestamp() WHERE item = 'closed';
 SELECT ql3_dispatch_override(attempt, 'succeeded', 'failed', 'r') FROM ql3_dispatch_observe('prune', 'conflict');
 SELECT ql3_dispatch_override(attempt, 'claimed', 'failed', 'r') FROM ql3_dispatch_observe('prune', 'judged');
 SELECT ql3_dispatch_override(attempt, 'claimed', 'unknown', 'r') FROM ql3_dispatch_observe('prune', 'unknown');

@@ -56,9 +56,9 @@ class FakeServer {
     own->facts.own_lineage = own->lineage == timeline_;
     const bool matches = own->facts.permitted && own->permit == permit;
     ++position_;
-    return settle_attempt(own->facts, what, matches) == settle_answer::recorded
-               ? SettleAnswer::recorded
-               : SettleAnswer::concluded;
+    const settle_answer answer = settle_attempt(own->facts, what, matches);
+    if (answer == settle_answer::foreign) return SettleAnswer::foreign;
+    return answer == settle_answer::recorded ? SettleAnswer::recorded : SettleAnswer::concluded;
   }
 
   ReassertAnswer reassert(const std::string& token, outcome what) {

@@ -7,8 +7,11 @@ namespace ql3::pg {
 
 namespace {
 
-// A bound uid is "ql3-lineage:LINEAGE:UUID".
+// A uid is "PREFIX:LINEAGE:UUID". It has that form without a halt too, so that a column or a parser that cannot hold it
+// fails in the first test, and not in the first failover.
 constexpr std::string_view bound_prefix = "ql3-lineage:";
+constexpr std::string_view unbound_prefix = "ql3-request:";
+static_assert(bound_prefix.size() == unbound_prefix.size());
 constexpr std::size_t lineage_digits = 36;
 
 // A restore, a copy or a lost permit that nobody has confirmed, on this timeline or an earlier one.
@@ -35,7 +38,7 @@ Datum new_request(FunctionCallInfo) {
   return text_datum(in_reading_session([] {
     live_lineage const live = read_live_lineage();
     message_text<128> uid;
-    if (awaits_only_promotions(live)) uid << bound_prefix << uuid_text(lineage_id_of(live)) << ":";
+    uid << (awaits_only_promotions(live) ? bound_prefix : unbound_prefix) << uuid_text(lineage_id_of(live)) << ":";
     return keep_text((uid << uuid_text(random_uuid())).view());
   }));
 }

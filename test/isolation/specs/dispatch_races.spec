@@ -26,6 +26,7 @@ step a_claim_old { SELECT claim('old', 14); }
 step a_unknown { SELECT settle(1, 'unknown'); }
 step a_succeeded { SELECT settle(1, 'succeeded'); }
 step a_permit_new { SELECT ql3.ql3_dispatch_permit('q', 'old', 'w', tok(14), tok(91)); }
+step a_found { SELECT ql3.ql3_dispatch_found('q', 'old'); }
 step a_commit { COMMIT; }
 step a_rollback { ROLLBACK; }
 
@@ -35,6 +36,7 @@ step b_claim_other { SELECT claim('other', 12); }
 step b_claim_old { SELECT claim('old', 13); }
 step b_permit { SELECT ql3.ql3_dispatch_permit('q', 'old', 'w', tok(1), tok(90)); }
 step b_settle { SELECT settle(1, 'failed'); }
+step b_found { SELECT ql3.ql3_dispatch_found('q', 'old'); }
 step b_look { SELECT look('old') AS old, look('new') AS new; }
 
 session r
@@ -84,6 +86,10 @@ permutation b_permit o_overdue o_release a_claim_old a_permit_new
 # A success beside a release, in both orders: no second permit.
 permutation b_permit a_unknown a_begin a_succeeded o_release a_commit a_claim_old a_permit_new
 permutation b_permit a_unknown o_begin o_release a_succeeded o_commit b_look a_claim_old a_permit_new
+# Two retries find the effect at once, while a supervisor has the claim. A finding beside a release, in both orders.
+permutation b_permit a_unknown a_begin a_found b_found a_commit b_look
+permutation b_permit a_unknown a_begin a_found o_release a_commit b_claim_old
+permutation b_permit a_unknown o_begin o_release b_found o_commit b_look
 # A halt counts from its commit.
 permutation o_begin o_halt b_look o_commit b_permit b_claim b_look
 # A release that has waited for a prune finds no attempt.
