@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../clients/python"))
-from ql3 import NotSent, Result, once  # noqa: E402
+from ql3 import Found, NotSent, Result, once  # noqa: E402
 
 
 class Declared(Exception):
@@ -36,7 +36,7 @@ def check(request):
                           check=False).returncode
     if code > 1:
         raise RuntimeError(f"the check ended with {code}")
-    return "found" if code == 0 else None
+    return Found("found") if code == 0 else None
 
 
 def main(request, item, *command):

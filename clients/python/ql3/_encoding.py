@@ -111,10 +111,8 @@ def omission_reason(detail: str) -> str | None:
     return detail.removeprefix(OMITTED_PREFIX) if detail.startswith(OMITTED_PREFIX) else None
 
 
-def decode_result(detail: str | None, stored_bytes: int) -> tuple[Any, str | None]:
+def decode_result(detail: str, stored_bytes: int) -> tuple[Any, str | None]:
     """The stored value, and the reason why it is missing or incomplete."""
-    if detail is None:
-        return None, "unavailable"
     if reason := omission_reason(detail):
         return None, reason
     if not detail.startswith(JSON_PREFIX):

@@ -13,8 +13,9 @@ const CLAIM = {
   startsWork: true,
   isDurable: true,
 };
-// Added until the first success. It fails with an extension before 1.6.0, which could report a conflict as a success.
-const GUARDED_CLAIM = { ...CLAIM, text: `${CLAIM.text} WHERE pg_catalog.regproc 'ql3.ql3_dispatch_acknowledge' IS NOT NULL` };
+// Added until the first success, so that no action runs whose repeat could not read its result.
+const GUARDED_CLAIM = { ...CLAIM, text: `${CLAIM.text} WHERE pg_catalog.regproc 'ql3.ql3_dispatch_result' IS NOT NULL` };
+const UNDEFINED_FUNCTION = "42883";
 const PERMIT = { text: "SELECT ql3.ql3_dispatch_permit($1, $2, $3, $4, $5)", isDurable: true };
 const EXTEND = { text: "SELECT ql3.ql3_dispatch_extend($1, $2, $3, $4, $5)" };
 const SETTLE = { text: "SELECT ql3.ql3_dispatch_settle($1, $2, $3, $4, $5, $6, $7)", isDurable: true };
@@ -56,6 +57,10 @@ export class Attempt {
       if (row[0] === "recorded") this.loss = await findLoss(database, this.#claim.started, until, signal);
       return row;
     } catch (error) {
+      if (sqlstateOf(error) === UNDEFINED_FUNCTION) {
+        const message = "this client needs version 1.14.0 of the extension; run ALTER EXTENSION ql3 UPDATE";
+        throw Object.assign(new Error(message, { cause: error }), { code: UNDEFINED_FUNCTION });
+      }
       // The claim may still arrive. If this fails too, a later claim frees the item.
       const values = [...key, ...this.#holder, "not_sent", null, null];
       await database.query(SETTLE, values, performance.now() + 2000).catch(() => undefined);

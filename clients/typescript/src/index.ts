@@ -8,6 +8,7 @@ import { parseSettings } from "./url";
 
 export { Busy, Conflict, Failed, Halted, NotSent, OnceError, OutcomeUnknown, ResultUnavailable, SourceUnreadable } from "./errors";
 export type { Status } from "./errors";
+export { Found } from "./found";
 export type * from "./types";
 
 /** Create one for the process. It connects on demand, and its idle connections do not keep the process alive. */

@@ -1,3 +1,5 @@
+import type { Found } from "./found";
+
 export interface ClientOptions {
   /** The most connections to open. Default 4. */
   poolSize?: number;
@@ -14,9 +16,9 @@ export interface Key {
   arguments?: object;
 }
 
-/** Returns the action's value if the external system shows its effect, and otherwise nothing. The signal is aborted at the deadline. */
-export type Check<T> = (signal: AbortSignal) => T | Nothing | PromiseLike<T | Nothing>;
-type Nothing = undefined | null | false;
+/** Returns `Found(value)` if the external system shows the action's effect, and otherwise nothing. The signal is aborted at the deadline. */
+export type Check<T> = (signal: AbortSignal) => Finding<T> | PromiseLike<Finding<T>>;
+type Finding<T> = Found<T> | undefined | null;
 
 export interface OnceOptions<T = unknown> {
   /** Called where a retry would reject with OutcomeUnknown or ResultUnavailable. */

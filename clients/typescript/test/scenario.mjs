@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { Failed, NotSent, OnceError, Ql3, ResultUnavailable } from "ql3-client";
+import { Failed, Found, NotSent, OnceError, Ql3, ResultUnavailable } from "ql3-client";
 
 const [given, item, command, ...words] = process.argv.slice(2);
 const { CHECK, DATABASE, LEDGER, NESTED, OBSERVE_AFTER = 300, DEADLINE = 30, RESULT = '"ended with 0"' } = process.env;
@@ -26,7 +26,7 @@ async function call(request) {
   async function check() {
     const [code] = await once(spawn(CHECK, { env: { ...process.env, QL3_REQUEST_UID: request }, stdio: "ignore" }), "exit");
     if (code > 1) throw new Error(`the check ended with ${code}`);
-    return code === 0 ? "found" : undefined;
+    return code === 0 ? Found("found") : undefined;
   }
 
   try {

@@ -12,15 +12,14 @@ namespace ql3::cli {
 struct DispatchCheck {
   const DispatchRequest& request;
   ProgramOptions program;
-  // For the program, and for each statement with its retries.
+  // For the program, and for recording its finding.
   Milliseconds deadline;
   std::stop_token stop;
 };
 
 // `report` says that an earlier attempt's outcome is unknown. If the check's program finds the
 // effect, this records the success, and changes the report to what the server has stored.
-// Returns whether the program was run.
-bool check_unknown_outcome(const DispatchCheck& check, Connection& database,
+void check_unknown_outcome(const DispatchCheck& check, Connection& database,
                            DispatchReport& report);
 
 }  // namespace ql3::cli

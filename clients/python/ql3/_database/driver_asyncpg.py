@@ -32,4 +32,4 @@ async def execute_async(connection: Any, query: Query, until: float) -> Row:
     # asyncpg schedules listeners before it wakes this task, so they have run.
     if warnings:
         raise Unconfirmed(warnings[0])
-    return [as_text(value) for value in rows[0]] if rows else []
+    return query.own_reply(query.label, [as_text(value) for value in rows[0]] if rows else [])
