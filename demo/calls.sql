@@ -17,12 +17,12 @@ INSERT INTO jobs (id) VALUES ('live'), ('lost');
 SELECT gen_random_uuid() AS caller, gen_random_uuid() AS retry, gen_random_uuid() AS permit \gset
 \set ECHO all
 -- Two jobs are running. Supervisor A claims one, and finds its worker alive.
-SELECT id, token, version FROM ql3.ql3_claim('A', 1, '5 min') \gset
+SELECT id, token, version FROM ql3.ql3_claim('A', 1, '5 min', kinds => '{job}') \gset
 SELECT :'id', ql3.ql3_settle('job', :'id', 'A', :'token', :version, 'running', '5 min');
 -- A claims the other for one second, and stalls. B takes it over, and finds its worker dead.
-SELECT token, version FROM ql3.ql3_claim('A', 1, '1 s') \gset a_
+SELECT token, version FROM ql3.ql3_claim('A', 1, '1 s', kinds => '{job}') \gset a_
 SELECT pg_sleep(1.1) \gset
-SELECT id, token, version FROM ql3.ql3_claim('B', 1, '5 min') \gset
+SELECT id, token, version FROM ql3.ql3_claim('B', 1, '5 min', kinds => '{job}') \gset
 SELECT :'id', ql3.ql3_settle('job', :'id', 'B', :'token', :version, 'not_running');
 -- A's verdict comes too late, and changes nothing.
 SELECT :'id', ql3.ql3_settle('job', :'id', 'A', :'a_token', :a_version, 'not_running');
