@@ -322,6 +322,29 @@ TEST_F(LargeSurveyTest, DoesNotRestIfOnlyASurveyWouldFindADeath) {
   EXPECT_EQ(surveys_after(1s), 5);
 }
 
+TEST_F(LargeSurveyTest, OneSurveyServesAWholeBacklog) {
+  store.batch_size = KindSurvey::candidates_max;
+  store.jobs["a"].assign(2 * KindSurvey::candidates_max, {"same", "gone"});
+  store.jobs["a"].push_back({"last", "gone"});
+  store.jobs["a"].push_back({"kept", "live"});
+  for (int batch = 0; batch < 2; ++batch) {
+    EXPECT_EQ(surveys_after(0s), 1);
+    EXPECT_EQ(claim(KindSurvey::candidates_max).urgent, KindSurvey::candidates_max);
+  }
+  EXPECT_EQ(surveys_after(0s), 1);
+  EXPECT_EQ(claim(16).ids, Names{"last"});
+  EXPECT_EQ(surveys_after(0s), 2);
+}
+
+TEST_F(LargeSurveyTest, DuringABacklogSurveysTakeATenthOfTheTimeButWorkersAreStillChecked) {
+  store.jobs["a"] = {{"1", "gone"}, {"2", "live"}};
+  EXPECT_EQ(surveys_after(0s), 1);
+  probe->set("live", WorkerState::dead);
+  EXPECT_EQ(surveys_after(5s), 1);
+  EXPECT_EQ(store.reports["a"].back().at(identity_of("live")).state, WorkerState::dead);
+  EXPECT_EQ(surveys_after(5s), 2);
+}
+
 TEST_F(SurveyorTest, AStopEndsSurveyAndWait) {
   start();
   std::stop_source stop;

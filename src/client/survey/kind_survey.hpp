@@ -20,7 +20,7 @@ class KindSurvey {
 
   using BatchObserver = std::function<void(const SurveyPosition&, const SurveyBatch&)>;
 
-  // Bounds memory. The next survey finds the rest.
+  // Bounds memory. list_more() or the next survey finds the rest.
   static constexpr std::size_t candidates_max = 10'000;
 
   struct Candidates {
@@ -40,6 +40,11 @@ class KindSurvey {
   // next call resumes it.
   Candidates run(const Check& check, Clock::Time now, const BatchObserver& observe = {});
   bool is_interrupted() const { return interrupted_.has_value(); }
+
+  // Checks the workers of the last survey again, without a read of their jobs.
+  void check_workers(const Check& check, Clock::Time now);
+  // The dead workers' jobs in the next batches that the last survey had no room to list.
+  std::deque<SurveyedJob> list_more(Clock::Time now);
 
   // See SurveyStore::read_exited_jobs(). Empty for a kind that one batch covers.
   std::deque<SurveyedJob> exited_jobs();
@@ -87,7 +92,6 @@ class KindSurvey {
   // Returns the jobs for which it has interrupted the reading, if any.
   std::deque<SurveyedJob> read_batches(Progress& progress, const BatchObserver& observe);
   void note_loads(const std::map<std::string, Workload>& loads, Clock::Time now);
-  void check_workers(const Check& check, Clock::Time now);
   bool needs_listing(const Tracked& worker, Clock::Time now) const;
   Candidates list_jobs(const std::vector<SurveyPosition>& positions, const Check& check,
                        Clock::Time now);
@@ -102,6 +106,7 @@ class KindSurvey {
   const Tell listener_;
   std::map<std::string, Tracked> workers_;
   std::optional<Progress> interrupted_;
+  std::deque<SurveyPosition> unlisted_;
   bool is_large_ = false;
   bool has_shortcut_ = false;
 };

@@ -25,6 +25,9 @@ constexpr Clock::Length survey_rest_max = std::chrono::seconds(5);
 // takes long.
 constexpr int standing_survey_factor = 200;
 constexpr Clock::Length standing_survey_max = std::chrono::minutes(1);
+// A survey reads every running job, so during a backlog its share of the time must be bounded.
+// Otherwise the recovery of a lost fleet takes quadratic time.
+constexpr int backlog_survey_factor = 10;
 // A smaller batch is not worth a second commit.
 constexpr std::size_t split_batch_min = 64;
 constexpr Clock::Length split_pause = std::chrono::minutes(1);
@@ -166,7 +169,8 @@ void Surveyor::survey(std::stop_token stop) {
         store_.listen_for_exits();
         pulses = store_.read_pulses();
       }
-      if (!(pulses && still_stands(kind, *pulses)) && !rest(kind)) survey_kind(kind, stop);
+      if (!(pulses && still_stands(kind, *pulses)) && !continue_backlog(kind, stop) && !rest(kind))
+        survey_kind(kind, stop);
       truncated_ |= kind.survey.is_interrupted();
     } catch (const std::exception& error) {
       // The claim that follows reports an outage, and waits for its end.
@@ -196,6 +200,25 @@ bool Surveyor::still_stands(Watched& kind, const std::map<std::string, std::stri
   return true;
 }
 
+// Returns false if the kind needs a survey.
+bool Surveyor::continue_backlog(Watched& kind, std::stop_token stop) {
+  const Clock::Time until = std::exchange(kind.backlog_until, {});
+  if (clock_.now() >= until) return false;
+  if (kind.candidates.urgent.empty()) kind.candidates.urgent = kind.survey.list_more(clock_.now());
+  if (kind.candidates.urgent.empty()) return false;
+  truncated_ = true;
+  kind.survey.check_workers(worker_check(kind, std::move(stop)), clock_.now());
+  if (options_.continuous) report(kind);
+  kind.backlog_until = until;
+  return true;
+}
+
+KindSurvey::Check Surveyor::worker_check(Watched& kind, std::stop_token stop) {
+  return [this, &kind, stop = std::move(stop)](std::span<const Worker> workers) {
+    return check_workers(kind, workers, false, stop, options_.probe_timeout);
+  };
+}
+
 // Returns false if the kind needs a survey. The exits are still read, because no notification
 // arrives through a pooler.
 bool Surveyor::rest(Watched& kind) {
@@ -212,14 +235,17 @@ void Surveyor::survey_kind(Watched& kind, std::stop_token stop) {
   const Clock::Time started = clock_.now();
   kind.counted = false;
   if (!kind.survey.is_interrupted()) kind.start_times.begin_survey();
-  kind.candidates = kind.survey.run(
-      [&](std::span<const Worker> workers) {
-        return check_workers(kind, workers, false, stop, options_.probe_timeout);
-      },
-      clock_.now(), std::bind_front(&StartTimeAudit::note_batch, &kind.start_times));
+  kind.candidates =
+      kind.survey.run(worker_check(kind, std::move(stop)), clock_.now(),
+                      std::bind_front(&StartTimeAudit::note_batch, &kind.start_times));
   if (kind.survey.is_interrupted()) return;
   kind.counted = true;
   if (kind.candidates.urgent.size() >= KindSurvey::candidates_max) truncated_ = true;
+  if (kind.survey.is_large() && !kind.candidates.urgent.empty()) {
+    const Clock::Time now = clock_.now();
+    kind.backlog_until =
+        now + std::min(backlog_survey_factor * (now - started), standing_survey_max);
+  }
   kind.memory.reload(kind.survey.running_jobs() > 0 ? survey_sync_period : standing_survey_max);
   if (!options_.dry_run) kind.memory.flush();
   if (options_.continuous) report(kind);

@@ -84,6 +84,8 @@ class Surveyor final : public ClaimStore {
   class ConfirmingProbe;
 
   bool still_stands(Watched& kind, const std::map<std::string, std::string>& pulses);
+  bool continue_backlog(Watched& kind, std::stop_token stop);
+  KindSurvey::Check worker_check(Watched& kind, std::stop_token stop);
   bool rest(Watched& kind);
   void survey_kind(Watched& kind, std::stop_token stop);
   void report(Watched& kind);

@@ -31,6 +31,7 @@ struct Surveyor::Watched {
   bool counted = false;  // its latest survey was complete
   int failures = 0;
   Clock::Time rests_until;
+  Clock::Time backlog_until;  // until then, the last survey serves while it has jobs to claim
   // The pulse before the last survey, and until when that survey stands while it is unchanged.
   std::optional<std::string> pulse;
   Clock::Time stands_until;
