@@ -29,7 +29,8 @@ Queue with_installed_objects(Queue queue) {
   }
   constexpr int first_revision_with_stop_evidence = 16;
   if (queue.installed_revision < first_revision_with_stop_evidence) {
-    for (const char* name : {"_stop_evidence", "_prune_fences", "_live_wrappers"})
+    for (const char* name :
+         {"_stop_evidence", "_prune_fences", "_live_wrappers", "_scan_for_attempt"})
       std::erase(queue.preset.objects, queue.preset.prefix() + name);
   }
   return queue;
