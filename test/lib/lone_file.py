@@ -73,9 +73,9 @@ class LoneFile(Watched):
         """A warning would make the output invalid."""
         return json.loads(self.ql3(*words, "--json", codes=codes))
 
-    def web(self):
+    def web(self, **environment):
         """The login link."""
-        process = self.start("web", "--listen", "127.0.0.1:0", "--allow-actions")
+        process = self.start("web", "--listen", "127.0.0.1:0", "--allow-actions", **environment)
         return until(lambda: re.search(r"http://\S+token=\w{64}", process.output()), "the login link")[0]
 
     def work(self, job, first=""):
@@ -87,6 +87,12 @@ class LoneFile(Watched):
         until(lambda: self.status(job) == "running" and self.db.value(f"SELECT stoppable FROM {OWN}_incarnations WHERE pid = %s", wrapper.pid),
               "the worker")
         return wrapper
+
+    def session_of(self, job):
+        """A second connection of the worker that has the job."""
+        tag = self.db.value(f"SELECT left(incarnation, 20) FROM {OWN}_source WHERE id = %s", job)
+        self.sessions.append(Session(self.url_of(self.server), application_name=tag))
+        return self.sessions[-1]
 
     def finish_jobs(self, *tables):
         """Lets a worker finish a job of each table, after which ql3 trusts a clean exit."""

@@ -25,14 +25,19 @@ def at_terminal(answer, command, environment, cwd=None):
 
 def answer_after(event, command):
     """Waits for the command's question, calls `event`, and then agrees. Returns the exit status."""
+    return answers_after([lambda: (event(), "y")[1]], command)
+
+
+def answers_after(events, command):
+    """The same for several questions. An event may return another answer."""
     ours, theirs = pty.openpty()
     with subprocess.Popen(["setsid", "--ctty", "--wait", *command], stdin=theirs, stdout=theirs, stderr=theirs) as process:
         os.close(theirs)
-        output = b""
-        while b"[y/N]" not in output:
-            output += os.read(ours, 65536)
-        event()
-        os.write(ours, b"y\n")
+        for event in events:
+            output = b""
+            while b"[y/N]" not in output:
+                output += os.read(ours, 65536)
+            os.write(ours, f"{event() or 'y'}\n".encode())
         status = process.wait(DEADLINE)
     os.close(ours)
     return status

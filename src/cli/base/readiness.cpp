@@ -64,6 +64,16 @@ void require_current_extension(Connection& connection) {
   if (!fault.empty()) throw StoreError("55000", {fault, "", update_advice});
 }
 
+bool is_extension_closed(Connection& connection) {
+  const char* const query = R"sql(
+    SELECT NOT (pg_catalog.has_schema_privilege(n.oid, 'USAGE')
+                AND pg_catalog.has_function_privilege(f.oid, 'EXECUTE'))
+      FROM pg_catalog.pg_namespace AS n JOIN pg_catalog.pg_proc AS f ON pronamespace = n.oid
+     WHERE nspname = 'ql3' AND proname = 'ql3_job_groups')sql";
+  const Result found = connection.query(query, {}, ready_limit);
+  return found.rows() > 0 && found.boolean(0, 0);
+}
+
 std::vector<ReadyCheck> ask_ready(Connection& connection, ReadyExtent extent) {
   if (const std::optional<ReadyCheck> instead = unsafe_to_ask(connection)) return {*instead};
   const std::array<Parameter, 1> parameters = {setting_for(extent)};

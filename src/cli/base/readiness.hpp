@@ -43,6 +43,8 @@ enum class ReadyExtent : std::uint8_t {
 
 // Throws StoreError, which names the update, if the extension is too old for this program.
 void require_current_extension(Connection& connection);
+// Whether the database has the extension, and this role has no profile that shows anything of it.
+bool is_extension_closed(Connection& connection);
 
 // The checks, in the order of the server. Read-only, also on a standby. Throws StoreError.
 // Call ql3_ready only through this function: for an extension that is too old, it returns one

@@ -6,6 +6,9 @@
 
 namespace ql3::cli::findings {
 
+// `role` is an SQL literal.
+Finding missing_profile_finding(const std::string& what, const std::string& role, bool is_expected);
+
 // Call it after the queues were examined: a database that uses dispatch needs none, so this
 // withdraws that finding unless the database shows signs of jobs.
 void examine_dispatches(const DispatchFacts& facts, Report& report);

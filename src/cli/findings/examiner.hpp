@@ -29,6 +29,15 @@ struct ExaminerOptions {
   std::shared_ptr<ClosedAttempts> closed_attempts = {};  // of a supervisor
 };
 
+// Of ql3 web and the text of ql3 status, which therefore have the same headline.
+inline ExaminerOptions headline_options(std::size_t oldest_jobs) {
+  return {.max_wait = default_max_wait,
+          .oldest_jobs = oldest_jobs,
+          .covers_setup = true,
+          .lists_shared_queues = true,
+          .counts_fates = true};
+}
+
 // Thread rule: any thread.
 class Examiner {
  public:

@@ -57,6 +57,32 @@ Finding no_queue_finding(bool has_table, const std::string& unsupported) {
       "run " + printed_command("setup") + ", which suggests the options for a table of your own");
 }
 
+Finding unreadable_finding(const presets::Queue* queue, const char* what, const StoreError& error) {
+  const std::string& message = error.server().message;
+  std::string fix = error.server().hint;
+  if (error.code() == StoreCode::denied && !fix.empty()) {
+    fix.clear();
+  } else if (error.code() == StoreCode::denied) {
+    fix = queue == nullptr
+              ? "connect as the owner of the queue's tables, which with the extension also needs "
+                "the observer profile for its own kinds of job"
+              : fmt::format(R"(connect as role "{}", which owns the queue's tables)",
+                            queue->last_owner());
+  }
+  return failure("unreadable",
+                 fmt::format("cannot see {} ({})", what, message.empty() ? error.what() : message),
+                 fix)
+      .of(queue == nullptr ? "" : queue->settings.kind);
+}
+
+Finding closed_queue_finding(const presets::Queue& queue) {
+  const std::string fix = fmt::format(
+      R"(connect as role "{}", or with the observer profile if the extension recovers the queue)",
+      queue.last_owner());
+  return advisory(failure("unreadable", "this login cannot check its jobs", fix))
+      .of(queue.settings.kind);
+}
+
 // Only a warning, because a framework's migrations create job tables that many teams never use.
 Finding unreported_queue_finding(const presets::Queue& queue) {
   const char* const text = queue.installed_revision == 0

@@ -7,6 +7,7 @@
 
 #include "cli/findings/finding.hpp"
 #include "cli/oncall/inspect/reader.hpp"
+#include "client/store_error.hpp"
 
 namespace ql3::cli::findings {
 
@@ -19,6 +20,10 @@ Finding no_queue_finding(bool has_table, const std::string& unsupported);
 // For that result beside other queues.
 Finding unsupported_finding(const std::string& unsupported);
 
+// For the `error` with which `what` could not be read. `queue` may be null.
+Finding unreadable_finding(const presets::Queue* queue, const char* what, const StoreError& error);
+// For a queue that may be attached to an extension that is closed to this login.
+Finding closed_queue_finding(const presets::Queue& queue);
 Finding unreported_queue_finding(const presets::Queue& queue);
 Finding other_owner_finding(const presets::Queue& queue);
 // `obstacle` tells why this login cannot read that registry.

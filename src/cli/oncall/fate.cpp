@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/oncall/queue_facts.hpp"
+#include "cli/oncall/table_jobs.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::oncall {
@@ -35,6 +36,7 @@ SELECT job.id, d.deaths, @home@.@prefix@_max_deaths() AS max_deaths, earlier.sto
 struct Outlook {
   Fate fate;
   std::string text;
+  bool has_ended = false;
 };
 
 Outlook cannot_tell(const std::string& why) {
@@ -120,7 +122,8 @@ class FateRule {
   // A worker that exits may have handed its job to another process; see running_jobs.
   Outlook of_table() const {
     Outlook outlook = of_table_rows();
-    if (ending_ == Ending::requeue || outlook.fate == Fate::left) return outlook;
+    const bool is_stop = ending_ == Ending::stopped || ending_ == Ending::bystander;
+    if (!is_stop || outlook.fate == Fate::left) return outlook;
     if (flag("hands_jobs_on")) {
       return {Fate::left,
               "it stays marked as running until you requeue it, because other processes finish "
@@ -179,12 +182,12 @@ std::optional<Outlooks> outlooks_in_queue(const std::string& kind, std::span<con
   return outlooks;
 }
 
-// A hold comes before the transition. An operator's requeue ends a park, but not a pause.
+// A hold comes before the transition. A requeue or a release ends a park, but not a pause.
 Outlooks held_outlooks(JobStore& store, std::span<const std::string> ids, Ending ending) {
   Outlooks outlooks;
-  const std::optional<Hold> pause = store.hold_of({});
-  const bool has_parks =
-      !pause && ending != Ending::requeue && !store.select("manual", {}, 1).empty();
+  const std::optional<Hold> pause = ending == Ending::resume ? std::nullopt : store.hold_of({});
+  const bool has_parks = !pause && ending != Ending::requeue && ending != Ending::release &&
+                         !store.select("manual", {}, 1).empty();
   for (const std::string& id : ids) {
     if (pause) {
       outlooks[id] = {Fate::paused,
@@ -208,6 +211,7 @@ std::vector<Prediction> predict_fates(JobStore& store, std::span<const std::stri
                                       Ending ending) {
   Outlooks outlooks;
   Outlook others = cannot_tell("it is no longer running");
+  others.has_ended = true;
   try {
     outlooks = held_outlooks(store, ids, ending);
     if (std::optional<Outlooks> own = outlooks_in_queue(store.kind(), ids, ending)) {
@@ -221,9 +225,66 @@ std::vector<Prediction> predict_fates(JobStore& store, std::span<const std::stri
   std::vector<Prediction> predictions;
   for (const std::string& id : ids) {
     const Outlook& outlook = outlooks.try_emplace(id, others).first->second;
-    predictions.push_back({store.kind(), id, outlook.fate, outlook.text});
+    predictions.push_back({store.kind(), id, outlook.fate, outlook.text, outlook.has_ended});
   }
   return predictions;
+}
+
+std::vector<Prediction> predict_releases(JobStore& store, std::span<const std::string> ids) {
+  std::vector<Prediction> predictions = predict_fates(store, ids, Ending::release);
+  const std::vector<DelayedJob> delayed = read_delayed_jobs(queue_facts(), store.kind());
+  try {
+    for (Prediction& each : predictions) {
+      if (each.fate == Fate::paused) continue;
+      const std::optional<Job> job = store.find(each.id);
+      if (job ? job->has_dead_worker()
+              : std::ranges::count(delayed, each.id, &DelayedJob::id) > 0) {
+        each.text = "its worker is dead, so " + each.text;
+      } else if (job) {
+        each.awaits_death = job->was_alive();
+        each.text =
+            fmt::format("if its worker {}, {}", job->was_alive() ? "dies" : "is dead", each.text);
+      }
+    }
+  } catch (const StoreError&) {
+    // A release must work while the source is damaged.
+  }
+  return predictions;
+}
+
+std::vector<Prediction> predict_resume(JobStore& store) {
+  std::vector<std::string> ids;
+  try {
+    for (const Job& job : store.list({.state = "dead", .limit = 1000, .with_details = false}))
+      ids.push_back(job.id);
+  } catch (const StoreError&) {
+    // So must a resume.
+  }
+  if (ids.empty()) return {};
+  std::vector<Prediction> predictions = predict_fates(store, ids, Ending::resume);
+  std::erase_if(predictions, [](const Prediction& each) { return !each.ends_job(); });
+  return predictions;
+}
+
+std::string obstacle_to_release(JobStore& store, const std::string& id) {
+  if (store.is_releasable(id)) return {};
+  const auto delayed = find_delayed_job(queue_facts(), store.kind(), id);
+  return "it is not parked" + (delayed ? "; " + rejection_text(*delayed) : "");
+}
+
+void ShownFates::add(std::span<const Prediction> jobs) {
+  for (const Prediction& job : jobs) {
+    if (job.has_ended) continue;  // which no action changes
+    // A form must not carry the ID itself, because browsers change line breaks.
+    keys_.insert(fmt::format("{}.{:x}.{}{}", job.kind, std::hash<std::string>()(job.id),
+                             name_of(job.fate), job.ends_job() ? ".now" : ""));
+  }
+}
+
+void ShownFates::add_bystanders(std::span<const Prediction> jobs) {
+  for (const Prediction& job : jobs) {
+    if (job.fate != Fate::runs_again) add({&job, 1});
+  }
 }
 
 Prediction unknown_fate(const std::string& kind, const std::string& id, const StoreError& error) {
@@ -234,10 +295,10 @@ std::string requeue_warning(JobStore& store, const Job& job) {
   const auto is_requeue = [](const Suggestion& each) { return each.subcommand == "requeue"; };
   if (job.state == "alive" || std::ranges::none_of(suggestions_for(job), is_requeue)) return {};
   const Prediction prediction = predict_fates(store, {&job.id, 1}, Ending::requeue).front();
-  const bool ends = prediction.fate == Fate::fails || prediction.fate == Fate::cancelled;
   // To fail a job is the only recovery that a log of runs has.
-  if (!ends || only_fails_jobs(job.kind)) return {};
-  return fmt::format("If you requeue it, {}.", prediction.text);
+  if (!prediction.ends_job() || only_fails_jobs(job.kind)) return {};
+  const bool is_due = job.state == "parked" && job.has_dead_worker();
+  return fmt::format("If you requeue {}it, {}.", is_due ? "or release " : "", prediction.text);
 }
 
 }  // namespace ql3::cli::oncall

@@ -75,6 +75,8 @@ class JobStore {
   // The jobs whose claim has this state, and whose detail contains `matching`.
   virtual std::vector<Target> select(const std::string& state, const std::string& matching,
                                      int limit) = 0;
+  // Whether it is parked, or its claim waits for the next check.
+  virtual bool is_releasable(const std::string& id) = 0;
   // Sets each result to "parked", "released" or "stale".
   virtual void set_parked(std::span<Target> targets, bool is_parked, const std::string& reason) = 0;
   // Returns false if the kind was in that state already.

@@ -3,9 +3,15 @@
 import re
 import shlex
 import signal
+from urllib.parse import urlencode
 
-from suite import only, scenario
+from page_user import PageUser
+from suite import PROGRAM, only, scenario
+from tap import DEADLINE
 from wrapped import dsn_of, until
+
+from scenarios.fates import STATES
+from scenarios.stops import QUICK
 
 MAILS = ("--table", "a_mails", "--running", "status = 'running'", "--requeue", "status = 'queued'")
 
@@ -108,5 +114,49 @@ def other_login_is_told_the_role(site):
         for words in (["doctor"], ["status"], ["workers"], ["audit"], ["explain", *job], ["requeue", *job, "--reason", "r", "--yes"],
                       ["pause", site.kind, "--reason", "r"], ["setup", "--yes"], ["setup", "--kind", site.kind, "--max-deaths", "2", "--yes"],
                       *[["detach", site.kind, "--yes"]] * (role != "postgres")):
-            said = site.ql3(*words, codes=(1, 2, 3), QL3_DSN=dsn_of(site.server, role, site.database))
-            site.has(said.lower(), 'connect as role "app"', f"{' '.join(words[:2])} as {role.partition('_')[0]}")
+            said = site.ql3(*words, codes=(0,) if words == ["status"] else (1, 2, 3), QL3_DSN=dsn_of(site.server, role, site.database))
+            site.has(said.lower(), 'as role "app"', f"{' '.join(words[:2])} as {role.partition('_')[0]}")
+
+
+@scenario(no_watcher=True, extended=True)
+def actions_of_the_page(site):
+    site.supervise(attach=("--max-deaths", "1"))
+    process = site.start(PROGRAM, "web", "--listen", "127.0.0.1:0", "--allow-actions")
+    user = PageUser(until(lambda: re.search(r"http://\S+token=\w{64}", process.output()), "the login link")[0])
+
+    def page_of(job):
+        return user.open("/job?" + urlencode({"kind": site.kind, "id": site.ids[job]}))
+
+    def act(job, button, **typed):
+        """Submits the form, and compares the job's fate with what the form has shown."""
+        page_of(job)
+        user.press(button)
+        [fate] = user.fates()
+        said = user.submit(**typed)
+        site.ok("Nothing was changed" not in said, f"{button} acts", said)
+        if STATES[fate] != "running":
+            until(lambda: site.state(job) != "running", f"the fate of {job}")
+        site.same(site.state(job), STATES[fate], f"{button}: the form has shown {fate}")
+        (site.folder / f"{job}.finish").touch()
+
+    if site.source.is_table:
+        first = site.hold("first", "finished")
+        site.finish("finished")
+        first.kill()
+    victim = site.hold("victim", "parked")
+    page_of("parked")
+    user.press("Park")
+    site.has(user.submit(), "Done: parked", "Park")
+    victim.kill()
+    until(lambda: "its worker is dead" in page_of("parked"), "the death on the job's page")
+    site.same(user.headline()[0], site.ql3("status").partition(" (server")[0], "the page has the headline of ql3 status")
+    act("parked", "Release")
+
+    hung = site.hold("hung", "stopped", options=QUICK)
+    site.await_renewal(hung)
+    act("stopped", "Stop worker", grace="0s")
+    hung.wait(DEADLINE)
+
+    gone = site.hold("gone", "requeued")
+    gone.vanish()
+    act("requeued", "Requeue", force="yes")

@@ -1,12 +1,12 @@
 #include "cli/oncall/stores/bystanders.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/oncall/stores/job_stores.hpp"
 #include "cli/presets/quoting.hpp"
 
 namespace ql3::cli::stores {
@@ -37,7 +37,7 @@ class BystanderSearch {
   BystanderSearch(Connection& connection, oncall::JobStore& store, const oncall::StopReply& plan)
       : connection_(connection), store_(store), plan_(plan) {}
 
-  Bystanders run(std::span<const std::string> named) {
+  Bystanders run(std::span<const oncall::Job> named) {
     try {
       oncall::queue_facts()->read([this](inspect::QueueReader& reader) { read_queues(reader); });
       find_custom_sources();
@@ -51,8 +51,7 @@ class BystanderSearch {
       found_.unlisted = plan_.other_count - std::ssize(plan_.other_jobs);
       unreadable_.erase(store_.kind());
     }
-    std::erase_if(ids_[store_.kind()],
-                  [&](const std::string& id) { return std::ranges::count(named, id) > 0; });
+    for (const oncall::Job& job : named) std::erase(ids_[job.kind], job.id);
     for (const auto& [kind, ids] : ids_) predict(kind, ids);
     keep_most_urgent();
     add_gap(unreadable_, "which this login cannot read");
@@ -82,13 +81,22 @@ class BystanderSearch {
     }
   }
 
-  JobStores& stores() { return stores_ ? *stores_ : stores_.emplace(connection_); }
+  JobStores& stores() {
+    // NOLINTNEXTLINE(modernize-make-unique): it cannot be moved
+    if (!stores_) stores_.reset(new JobStores(JobStores::visible(connection_)));
+    return *stores_;
+  }
 
   void find_custom_sources() {
     for (const std::string& kind : stores().kinds()) {
       if (ids_.contains(kind) || unreadable_.contains(kind)) continue;
       custom_.insert(kind);
       not_set_up_.erase(kind);
+    }
+    if (stores().hides_extension()) {
+      found_.gaps.emplace_back(
+          "The worker may also have jobs of the extension's sources, which this login cannot "
+          "read.");
     }
   }
 
@@ -122,7 +130,7 @@ class BystanderSearch {
   Connection& connection_;
   oncall::JobStore& store_;
   const oncall::StopReply& plan_;
-  std::optional<JobStores> stores_;
+  std::unique_ptr<JobStores> stores_;
   std::map<std::string, std::vector<std::string>> ids_;  // by kind, for each queue that was read
   std::set<std::string> unreadable_;
   std::set<std::string> custom_;
@@ -172,23 +180,23 @@ std::vector<std::string> Bystanders::lines() const {
 }
 
 Bystanders find_bystanders(Connection& connection, oncall::JobStore& store,
-                           const oncall::StopReply& plan, std::span<const std::string> named) {
+                           const oncall::StopReply& plan, std::span<const oncall::Job> named) {
   return BystanderSearch(connection, store, plan).run(named);
 }
 
-std::vector<FencedWorker> find_fenced_workers(Connection& connection, oncall::JobStore& store,
+std::vector<FencedWorker> find_fenced_workers(Connection& connection, JobStores& stores,
                                               std::span<const oncall::Job> jobs) {
-  std::vector<std::string> ids(jobs.size());
-  std::ranges::transform(jobs, ids.begin(), &oncall::Job::id);
   std::vector<FencedWorker> workers;
-  std::set<std::string> checked;
+  std::set<std::pair<std::string, std::string>> checked;  // Only some queues may have the fence.
   std::set<std::string> described;
   for (const oncall::Job& job : jobs) {
-    if (job.worker.tagged ? !checked.insert(job.worker.facts.incarnation).second
+    if (job.worker.tagged ? !checked.emplace(job.kind, job.worker.facts.incarnation).second
                           : !job.has_live_holder)
       continue;
+    oncall::JobStore& store = stores.of(job.kind);
     const auto plans = fenced_by(store, job);
     if (!plans) {
+      if (!described.emplace().second) continue;
       workers.push_back(
           {"A worker that is still running under ql3 run will be stopped, if its queue has the "
            "fence.",
@@ -197,7 +205,7 @@ std::vector<FencedWorker> find_fenced_workers(Connection& connection, oncall::Jo
     }
     for (const oncall::StopReply& plan : *plans) {
       if (!described.insert(plan.incarnation).second) continue;
-      Bystanders others = find_bystanders(connection, store, plan, ids);
+      Bystanders others = find_bystanders(connection, store, plan, jobs);
       workers.push_back({fence_notice(plan) + " " + others.heading(), std::move(others)});
     }
   }

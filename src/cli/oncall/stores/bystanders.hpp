@@ -3,6 +3,7 @@
 
 #include "cli/oncall/fate.hpp"
 #include "cli/oncall/stop.hpp"
+#include "cli/oncall/stores/job_stores.hpp"
 
 namespace ql3::cli::stores {
 
@@ -17,10 +18,10 @@ struct Bystanders {
   std::vector<std::string> lines() const;
 };
 
-// `connection` is that of the command. `named` has the jobs of `store` for which the worker of
-// `plan` is stopped. What cannot be read becomes a gap.
+// `connection` is that of the command. `named` has the jobs for which the worker of `plan`, a reply
+// of `store`, is stopped. What cannot be read becomes a gap.
 Bystanders find_bystanders(Connection& connection, oncall::JobStore& store,
-                           const oncall::StopReply& plan, std::span<const std::string> named);
+                           const oncall::StopReply& plan, std::span<const oncall::Job> named);
 
 // A worker that may still run one of these jobs, and that their requeue would fence.
 struct FencedWorker {
@@ -28,8 +29,8 @@ struct FencedWorker {
   Bystanders bystanders;
 };
 
-// Each worker is returned once.
-std::vector<FencedWorker> find_fenced_workers(Connection& connection, oncall::JobStore& store,
+// Each worker is returned once, also if the jobs are of several kinds.
+std::vector<FencedWorker> find_fenced_workers(Connection& connection, JobStores& stores,
                                               std::span<const oncall::Job> jobs);
 
 }  // namespace ql3::cli::stores

@@ -9,6 +9,7 @@
 
 #include "cli/findings/examiner.hpp"
 #include "cli/oncall/halts.hpp"
+#include "cli/oncall/fate.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
 #include "client/store_error.hpp"
 
@@ -150,7 +151,7 @@ TopSnapshot read_snapshot(Connection& connection) {
   seen.writable = moment.flag(1);
   seen.is_standby = moment.flag(2);
   oncall::queue_facts()->refresh();
-  stores::JobStores stores(connection);
+  auto stores = stores::JobStores::visible(connection);
   if (stores.control() != nullptr) add_control_rows(connection, seen);
   for (stores::SharedStore& store : stores.shared()) add_parked_rows(store, seen);
   static findings::Examiner examiner(*oncall::queue_facts(),
@@ -211,7 +212,13 @@ TopFeed::News TopFeed::act(const TopRelease& wish) {
   const std::string what = fmt::format("{} {}", wish.kind, wish.id);
   oncall::Target target{wish.id, wish.version};
   try {
-    stores::JobStores(acting_).of(wish.kind).set_parked({&target, 1}, false, wish.reason);
+    auto stores = stores::JobStores::visible(acting_);
+    oncall::JobStore& store = stores.of(wish.kind);
+    const oncall::Prediction fate = oncall::predict_releases(store, {&wish.id, 1}).front();
+    const std::string warning = fmt::format("release {} again if you mean it: {}", what, fate.text);
+    if (fate.ends_job() && std::exchange(warning_, warning) != warning) return {{}, {}, warning};
+    warning_.clear();
+    store.set_parked({&target, 1}, false, wish.reason);
     if (target.result == "released") return {{}, {}, "released " + what};
     return {{}, {}, fmt::format("stale: {} changed since you looked, nothing was released", what)};
   } catch (const StoreError& error) {

@@ -42,6 +42,7 @@ class TopFeed {
 
   Connection reading_;
   Connection acting_;
+  std::string warning_;  // of the last release, which would have ended its job
   const Milliseconds interval_;
   const int wake_;
   mutable std::mutex mutex_;

@@ -34,6 +34,9 @@ ValueList hidden_fields(const Fields& fields, const Page& page) {
   if (!fields.find("hold") && page.values.contains("holds")) {
     for (const Value& hold : page.values.at("holds").list_value()) add("hold", hold);
   }
+  if (!page.fates) return hidden;
+  add("fate", "");  // even without a job, so that the action predicts again
+  for (const std::string& key : page.fates->keys()) add("fate", key);
   return hidden;
 }
 
@@ -55,11 +58,17 @@ Page confirm_action(const Visit& visit) {
 
 Page perform_action(const Visit& visit) {
   const std::string fault = input_fault(visit.fields);
-  if (fault.empty()) return steps_of(visit.fields).perform(visit);
-  Page page = confirm_action(visit);
-  if (page.name == "confirm") page.status = 400;
-  page.values.emplace("error", fault);
-  return page;
+  const std::vector<std::string> shown = visit.fields.all("fate");
+  if (!fault.empty() || !shown.empty()) {
+    Page page = confirm_action(visit);
+    const bool has_surprise =
+        !shown.empty() && page.fates && !oncall::ShownFates(shown).covers(*page.fates);
+    if (page.name == "confirm") page.status = fault.empty() ? 409 : 400;
+    if (!fault.empty()) page.values.emplace("error", fault);
+    if (has_surprise) page.values.emplace("surprise", oncall::new_fates_text);
+    if (has_surprise || !fault.empty()) return page;
+  }
+  return steps_of(visit.fields).perform(visit);
 }
 
 }  // namespace ql3::cli::web

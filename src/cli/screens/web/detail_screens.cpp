@@ -112,7 +112,7 @@ void mirror_jobs(const Visit& visit, const std::string& kind, const std::vector<
 
 Page job_screen(const Visit& visit) {
   const std::string kind = visit.fields.require("kind");
-  const std::string id = visit.fields.require("id");
+  const std::string id = oncall::queue_facts()->id_of(kind, visit.fields.require("id"));
   mirror_jobs(visit, kind, {id});
   oncall::JobStore& store = visit.stores.of(kind);
   const std::optional<oncall::Job> job = find_job(store, id);
@@ -123,6 +123,7 @@ Page job_screen(const Visit& visit) {
     return {"job", "Job " + id, std::move(values)};
   }
   if (job) add_job_notes(store, *job, values);
+  if (job && visit.can_act) values.emplace("is_unreleasable", !store.is_releasable(id));
   if (const auto loop = oncall::read_crash_loop(store, id, job)) {
     values.emplace("crash_loop", summary_of(*loop, job));
     if (!job) values.erase("summary");
@@ -133,6 +134,7 @@ Page job_screen(const Visit& visit) {
 }
 
 Page dispatch_screen(const Visit& visit) {
+  if (visit.stores.hides_extension()) throw HttpError(403, "This login cannot see the dispatches.");
   if (visit.stores.control() == nullptr)
     throw HttpError(404, "This database stores no dispatches.");
   const std::string search =

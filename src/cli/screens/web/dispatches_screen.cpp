@@ -44,9 +44,10 @@ Page without_dispatches(const char* obstacle) {
 }  // namespace
 
 Page dispatches_screen(const Visit& visit) {
-  if (visit.stores.control() == nullptr || watch::is_routed())
+  const bool is_closed = visit.stores.hides_extension();
+  if (!is_closed && (visit.stores.control() == nullptr || watch::is_routed()))
     return without_dispatches("This database stores no dispatches.");
-  if (!oncall::sees_dispatches(visit.connection))
+  if (is_closed || !oncall::sees_dispatches(visit.connection))
     return without_dispatches("This login cannot see the dispatches.");
 
   const Fields& fields = visit.fields;

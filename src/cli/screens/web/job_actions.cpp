@@ -21,8 +21,7 @@ constexpr JobAction job_actions[] = {
     {"requeue", "Requeue",
      "Make sure that the worker has stopped. If it is still running, the job will run twice."},
     {"release", "Release",
-     "Ends parking or a retry delay. ql3 then checks the job again, and requeues it only if its "
-     "worker is dead."},
+     "ql3 checks the job again at once, and recovers it if its worker is dead."},
     {"park", "Park", "ql3 skips a parked job, even if its worker dies."}};
 
 const JobAction& requested_job_action(const Fields& fields) {
@@ -64,9 +63,9 @@ PresentJob look_again(oncall::JobStore& store, const oncall::Job& shown, const F
   return now;
 }
 
-// Why the action does not apply to a job in its crash delay. Empty if it does.
-std::string delay_obstacle(const oncall::JobStore& store, const oncall::Job& job,
-                           const JobAction& action) {
+// Why the action does not apply to the job. Empty if it does.
+std::string obstacle_to(const JobAction& action, oncall::JobStore& store, const oncall::Job& job) {
+  if (action.name == "release") return oncall::obstacle_to_release(store, job.id);
   if (!is_delayed(job)) return {};
   if (action.name == "requeue") return job.reason;
   if (action.name == "park" && !store.parks_delayed_jobs())
@@ -79,6 +78,7 @@ class JobConfirmation {
   JobConfirmation(const Visit& visit, const JobAction& action) : visit_(visit), action_(action) {}
 
   void add_kind(oncall::JobStore& store, const std::vector<oncall::Job>& selected) {
+    watch::WatcherRequest(visit_.connection, store.kind(), ids_of(selected)).wait();
     std::map<std::string, Values> items;
     std::vector<oncall::Job> affected;
     for (const oncall::Job& shown : selected) {
@@ -89,45 +89,60 @@ class JobConfirmation {
       add_park(now.park, item);
       holds_.emplace_back(hold_field(shown.kind, shown.id, now.park));
       if (now.is_stale || !now.job) continue;
-      if (const std::string obstacle = delay_obstacle(store, *now.job, action_);
-          !obstacle.empty()) {
+      if (const std::string obstacle = obstacle_to(action_, store, *now.job); !obstacle.empty()) {
         item.insert({{"fate", "It will be skipped: " + obstacle + "."}, {"fate_name", "left"}});
       } else {
         affected.push_back(*now.job);
       }
     }
-    if (action_.name == "requeue" && !affected.empty()) add_fates(store, affected, items);
+    if (action_.name != "park" && !affected.empty()) add_fates(store, affected, items);
+    affected_.insert(affected_.end(), affected.begin(), affected.end());
     for (const oncall::Job& shown : selected) items_.emplace_back(items.at(shown.id));
   }
 
-  Page page() const {
-    return {"confirm",
-            action_.title,
-            {{"consequence", action_.consequence},
-             {"items", items_},
-             {"holds", holds_},
-             {"workers", workers_},
-             {"offers_force", offers_force_}}};
+  Page page() {
+    ValueList workers;
+    std::vector<stores::FencedWorker> fenced;
+    if (action_.name == "requeue")
+      fenced = stores::find_fenced_workers(visit_.connection, visit_.stores, affected_);
+    for (const stores::FencedWorker& worker : fenced) {
+      workers.emplace_back(values_of(worker.notice, worker.bystanders));
+      fates_.add_bystanders(worker.bystanders.jobs);
+    }
+    Page page{"confirm",
+              action_.title,
+              {{"consequence", action_.consequence},
+               {"items", items_},
+               {"holds", holds_},
+               {"workers", workers},
+               {"is_futile", affected_.empty()},
+               {"offers_force", offers_force_}}};
+    if (action_.name != "park") page.fates = fates_;
+    return page;
   }
 
  private:
   void add_fates(oncall::JobStore& store, const std::vector<oncall::Job>& jobs,
                  std::map<std::string, Values>& items) {
-    const auto predictions = oncall::predict_fates(store, ids_of(jobs), oncall::Ending::requeue);
+    const bool requeues = action_.name == "requeue";
+    const auto predictions =
+        requeues ? oncall::predict_fates(store, ids_of(jobs), oncall::Ending::requeue)
+                 : oncall::predict_releases(store, ids_of(jobs));
     for (std::size_t at = 0; at < jobs.size(); ++at) {
-      const char* const condition = jobs[at].needs_force ? "If you tick the box below, " : "";
+      const bool needs_force = requeues && jobs[at].needs_force;
+      const char* const condition = needs_force ? "If you tick the box below, " : "";
       add_fate(predictions[at], condition + predictions[at].text + ".", items.at(jobs[at].id));
-      offers_force_ |= jobs[at].needs_force;
+      offers_force_ |= needs_force;
     }
-    for (const auto& worker : stores::find_fenced_workers(visit_.connection, store, jobs))
-      workers_.emplace_back(values_of(worker.notice, worker.bystanders));
+    fates_.add(predictions);
   }
 
   const Visit& visit_;
   const JobAction& action_;
   ValueList items_;
   ValueList holds_;
-  ValueList workers_;
+  std::vector<oncall::Job> affected_;
+  oncall::ShownFates fates_;
   bool offers_force_ = false;
 };
 
@@ -149,14 +164,12 @@ void act_on_job(oncall::JobStore& store, const Fields& fields, const JobAction& 
     return;
   }
   item.job = *now.job;
-  item.problem = delay_obstacle(store, item.job, action);
+  item.problem = obstacle_to(action, store, item.job);
   if (!item.problem.empty()) {
     item.result = "failed";
   } else if (action.name != "requeue") {
     const bool parks = action.name == "park";
     item.result = change_park(store, item.job, now.park, parks, fields.require("reason"));
-    if (item.result == "stale" && !parks && !now.park)
-      item.problem = "it is neither parked nor waiting for a retry";
   } else if (item.job.needs_force && fields.find("force") != "yes") {
     item.result = item.job.was_alive() ? "alive" : "unchecked";
   }

@@ -139,7 +139,8 @@ void add_latest_recoveries(stores::JobStores& stores, Values& values) {
                              {"reason", each.brief_cause},
                              {"when", oncall::ago(each.age)}});
   }
-  const bool sees_history = std::ranges::all_of(stores.all(), &oncall::JobStore::can_read_logs);
+  const bool sees_history =
+      !stores.all().empty() && std::ranges::all_of(stores.all(), &oncall::JobStore::can_read_logs);
   values.emplace("no_requeues",
                  sees_history ? "None in recent history." : "This login cannot read the history.");
   values.insert(

@@ -3,6 +3,7 @@
 
 #include <kainjow/mustache.hpp>
 
+#include "cli/oncall/fate.hpp"
 #include "cli/screens/web/http.hpp"
 
 namespace ql3::cli::web {
@@ -16,6 +17,7 @@ struct Page {
   std::string title;
   Values values;
   int status = 200;
+  std::optional<oncall::ShownFates> fates = {};  // of a confirmation whose action can end jobs
 };
 
 Response render(Page page);

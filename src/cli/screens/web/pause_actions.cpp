@@ -40,12 +40,19 @@ Page confirm_pause_action(const Visit& visit) {
   const bool pauses = visit.fields.require("action") == "pause";
   Values item = pause_item(kind, pause);
   item.emplace("stale", has_other_hold(visit.fields, kind, {}, pause));
-  return {"confirm",
-          pauses ? "Pause recovery" : "Resume recovery",
-          {{"consequence", pauses ? "No job of this kind is requeued until you resume."
-                                  : "ql3 requeues the jobs of dead workers again."},
-           {"items", ValueList{item}},
-           {"holds", ValueList{hold_field(kind, {}, pause)}}}};
+  Page page{"confirm",
+            pauses ? "Pause recovery" : "Resume recovery",
+            {{"consequence", pauses ? "No job of this kind is requeued until you resume."
+                                    : "ql3 requeues the jobs of dead workers again."},
+             {"items", ValueList{item}},
+             {"holds", ValueList{hold_field(kind, {}, pause)}}}};
+  if (pauses) return page;
+  const std::vector<oncall::Prediction> ending = oncall::predict_resume(visit.stores.of(kind));
+  page.fates.emplace().add(ending);
+  const char* const heading = "These jobs of dead workers will not run again:";
+  if (!ending.empty())
+    page.values.emplace("workers", ValueList{values_of(heading, {ending, 0, {}})});
+  return page;
 }
 
 Page perform_pause_action(const Visit& visit) {

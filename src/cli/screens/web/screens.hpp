@@ -15,6 +15,7 @@ struct Visit {
   const Fields& fields;
   const std::string& dsn;  // for suggested commands
   findings::Examiner& examiner;
+  bool can_act;
 };
 
 // ql3 watch mirrors a healthy job only on request.

@@ -1,5 +1,6 @@
 // Search results.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <sstream>
 
@@ -28,8 +29,8 @@ class Search {
   // Returns whether any term matches.
   bool find(std::vector<std::string> terms) {
     terms_ = terms;
-    std::erase_if(terms, [](const std::string& term) { return term.size() > search_term_max; });
     for (const std::string& kind : visit_.stores.kinds()) find_jobs(kind, terms);
+    std::erase_if(terms, [](const std::string& term) { return term.size() > search_term_max; });
     if (visit_.stores.control() != nullptr && oncall::sees_dispatches(visit_.connection)) {
       for (const std::string& term : terms) find_attempts(term);
     } else if (visit_.stores.control() != nullptr && !watch::is_routed()) {
@@ -68,15 +69,21 @@ class Search {
     items_.emplace_back(item);
   }
 
-  void find_jobs(const std::string& kind, const std::vector<std::string>& ids) {
+  void find_jobs(const std::string& kind, const std::vector<std::string>& keys) {
     oncall::JobStore& store = visit_.stores.of(kind);
+    std::vector<std::string> ids;
+    std::map<std::string, std::string> key_of;
+    for (const std::string& key : keys) {
+      const std::string id = oncall::queue_facts()->id_of(kind, key);
+      if (id.size() <= search_term_max) key_of[ids.emplace_back(id)] = key;
+    }
     try {
       mirror_jobs(visit_, kind, ids);
       for (const std::string& id : ids) {
         if (const auto job = find_job(store, id)) {
-          add(id, values_of(*job));
+          add(key_of[id], values_of(*job));
         } else if (is_remembered(store, id)) {
-          add(id, values_of_unlisted(store, id));
+          add(key_of[id], values_of_unlisted(store, id));
         }
       }
     } catch (const StoreError& error) {

@@ -38,12 +38,15 @@ bool may_operate(stores::JobStores& stores) {
   const char* const statement =
       "SELECT pg_catalog.has_function_privilege('ql3.ql3_requeue(text,text,text,text,boolean)', "
       "'EXECUTE')";
-  return !stores.shared().empty() || oncall::fetch(*stores.control(), statement).at(0).flag(0);
+  return !stores.shared().empty() ||
+         (stores.control() != nullptr && oncall::fetch(*stores.control(), statement).at(0).flag(0));
 }
 
 // Null if there is none. The option comes last, because it would not help against the others.
-const char* obstacle_to_actions(const SiteOptions& options, bool is_operator, bool is_read_only) {
+const char* obstacle_to_actions(const SiteOptions& options, const stores::JobStores& stores,
+                                bool is_operator, bool is_read_only) {
   if (is_read_only) return "this server is a standby, or accepts no writes";
+  if (!is_operator && stores.control() == nullptr) return "this login can read no queue";
   if (options.allow_actions) return is_operator ? nullptr : "actions need the operator profile";
   return is_operator ? "to make changes, restart ql3 web with --allow-actions"
                      : "actions need the operator profile, and ql3 web --allow-actions";
@@ -88,11 +91,7 @@ Page database_error_page(const StoreError& error, const Request& request) {
 
 Site::Site(SiteOptions options)
     : options_(std::move(options)),
-      examiner_(*oncall::queue_facts(), {.max_wait = findings::default_max_wait,
-                                         .oldest_jobs = 5,
-                                         .covers_setup = true,
-                                         .lists_shared_queues = true,
-                                         .counts_fates = true}) {
+      examiner_(*oncall::queue_facts(), findings::headline_options(5)) {
   try {
     oncall::queue_facts()->read([this](inspect::QueueReader& reader) {
       database_ =
@@ -103,7 +102,7 @@ Site::Site(SiteOptions options)
   }
   options_.connection.read_write = false;
   Connection connection(options_.connection);
-  stores::JobStores stores(connection);
+  auto stores = stores::JobStores::visible(connection);
   stores.kinds();
   if (stores.control() != nullptr) failed_checks(connection);
 }
@@ -133,20 +132,20 @@ Page Site::open_screen(const Request& request) {
   const oncall::Row session = oncall::fetch(connection, web_session_statement).at(0);
   const bool is_read_only = session.flag(3);
   oncall::queue_facts()->refresh();
-  stores::JobStores stores(connection);
+  auto stores = stores::JobStores::visible(connection);
   const bool is_operator = may_operate(stores);
   if (is_action && is_read_only)
     throw HttpError(409, "This server is a standby or read-only. Connect to the primary.");
   if (is_action && !is_operator) throw HttpError(403, "Actions need the operator profile.");
 
-  Page page = route.screen({connection, stores, request.fields, options_.dsn, examiner_});
+  const char* const obstacle = obstacle_to_actions(options_, stores, is_operator, is_read_only);
+  const bool can_act = obstacle == nullptr;
+  Page page = route.screen({connection, stores, request.fields, options_.dsn, examiner_, can_act});
   page.values.emplace("session", Values{{"role", watch::is_routed() ? session[4] : session[0]},
                                         {"database", watch::is_routed() ? database_ : session[1]},
                                         {"place", place_in_use()},
                                         {"read_at", session[2]}});
   page.values.emplace("standby", session.flag(5));
-  const char* const obstacle = obstacle_to_actions(options_, is_operator, is_read_only);
-  const bool can_act = obstacle == nullptr;
   if (!can_act) page.values.emplace("read_only", obstacle);
   const bool shows_dispatches = page.name == "overview" || page.name.starts_with("dispatch");
   page.values.emplace("can_act", can_act);

@@ -58,7 +58,10 @@ Page confirm_stop(const Visit& visit) {
   const oncall::Prediction fate = fate_after_stop(visit, shown);
   add_fate(fate, oncall::stopped_job_text(fate), item);
   const stores::Bystanders others =
-      stores::find_bystanders(visit.connection, store, plan, {&shown.id, 1});
+      stores::find_bystanders(visit.connection, store, plan, {&shown, 1});
+  oncall::ShownFates fates;
+  fates.add({&fate, 1});
+  fates.add_bystanders(others.jobs);
   return {
       "confirm",
       "Stop worker",
@@ -66,7 +69,9 @@ Page confirm_stop(const Visit& visit) {
         fmt::format("Worker {} gets SIGTERM, and is killed after the grace period.", plan.worker)},
        {"items", ValueList{item}},
        {"workers", ValueList{values_of(others.heading(), others)}},
-       {"grace", typed_grace(visit.fields)}}};
+       {"grace", typed_grace(visit.fields)}},
+      200,
+      fates};
 }
 
 Page perform_stop(const Visit& visit) {

@@ -1,8 +1,9 @@
 {"confirm", R"asset(
 <h1>{{page_title}}?</h1>
 {{#error}}<p class="banner" role="alert"><b>Nothing was changed yet.</b> {{.}}</p>{{/error}}
-<p class="consequence">{{consequence}}</p>
-{{#session}}<p class="muted">This changes {{place}}.</p>{{/session}}
+{{#surprise}}<p class="banner" role="alert"><b>Nothing was changed yet,</b> because {{.}}. Check them again.</p>{{/surprise}}
+<p class="consequence">{{^is_futile}}{{consequence}}{{/is_futile}}{{#is_futile}}That would change nothing.{{/is_futile}}</p>
+{{^is_futile}}{{#session}}<p class="muted">This changes {{place}}.</p>{{/session}}{{/is_futile}}
 <div class="card">
   {{#items}}
   <div class="item">
@@ -27,6 +28,8 @@
   {{#gaps}}<p class="banner">{{.}}</p>{{/gaps}}
 </div>
 {{/workers}}
+{{#is_futile}}<p><a href="./">Back to the overview</a></p>{{/is_futile}}
+{{^is_futile}}
 <form class="card" method="post" action="./act">
   <input type="hidden" name="token" value="{{token}}">
   {{#hidden}}<input type="hidden" name="{{name}}" value="{{value}}">{{/hidden}}
@@ -41,4 +44,5 @@
   <label>Reason, for the audit log <input name="reason" value="{{typed_reason}}" required maxlength="500" autofocus></label>
   <div class="bar actions"><button class="primary">{{page_title}}</button><a href="./">Cancel</a></div>
 </form>
+{{/is_futile}}
 )asset"},
