@@ -30,8 +30,7 @@ void TagCheck::announce_tag(TableGroup tables) {
   announce_at_ = launch_.now() + std::min<Clock::Length>(age / 2, std::chrono::minutes(1));
   bool is_recovered = true;
   for (const IncarnationTable& table : tables) {
-    const std::string obstacle =
-        table.reports_obstacles ? registry_.recovery_obstacle(table.name) : "";
+    const std::string obstacle = table.is_preset ? registry_.recovery_obstacle(table.name) : "";
     if (obstacle.empty()) continue;
     is_recovered = false;
     if (obstacles_.insert(obstacle).second)
