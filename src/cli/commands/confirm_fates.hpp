@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include <unistd.h>
 
@@ -17,8 +18,13 @@ inline bool was_typed_at_a_prompt() {
   return tcgetpgrp(STDIN_FILENO) == getpid() && isatty(STDERR_FILENO) != 0;
 }
 
-// Warns of each job that `predict` says would end, and then calls `ask` with their number. If it
-// was to ask someone, it repeats both until no job would end that has not been shown.
+inline void warn_of_fates(std::span<const oncall::Prediction> jobs) {
+  for (const oncall::Prediction& each : jobs)
+    log::warn("job {}: {}", printable(each.id), printable(each.text));
+}
+
+// Warns of each job that `predict` says would end, and then calls `ask` with their number. If a
+// person can answer, it repeats both until no job would end that has not been shown.
 inline bool confirm_fates(const std::function<std::vector<oncall::Prediction>()>& predict,
                           const Consent& consent, const std::function<bool(std::size_t)>& ask) {
   for (std::optional<oncall::ShownFates> shown;;) {
@@ -28,8 +34,7 @@ inline bool confirm_fates(const std::function<std::vector<oncall::Prediction>()>
     now.add(ending);
     if (shown && shown->covers(now)) return true;
     if (shown) log::warn("{}", oncall::new_fates_text);
-    for (const oncall::Prediction& each : ending)
-      log::warn("job {}: {}", printable(each.id), printable(each.text));
+    warn_of_fates(ending);
     if (!ask(ending.size())) return false;
     if (consent.yes || isatty(STDIN_FILENO) == 0) return true;
     shown = now;
