@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "cli/findings/dispatch_refusals.hpp"
 #include "cli/findings/dispatches.hpp"
 
 namespace ql3::cli::findings {

@@ -9,6 +9,11 @@
 
 namespace ql3::cli::findings {
 
+// Whether the readiness check of ql3 dispatch would refuse the application's actions, apart from a
+// halt, which has its own finding. Throws StoreError if the connection fails.
+std::vector<Finding> examine_dispatch_refusals(Connection& control,
+                                               const DispatchReadiness& readiness);
+
 class DispatchExaminer {
  public:
   // Call it after the queues were examined. `closed` may be null. Throws StoreError.

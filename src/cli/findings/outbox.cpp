@@ -17,29 +17,27 @@ SELECT count(*) AS events, (array_agg(job_id ORDER BY number))[1] AS job,
 
 }  // namespace
 
-LateEvents read_late_events(inspect::QueueReader& reader, const presets::Queue& queue) {
+std::vector<Finding> examine_outbox(inspect::QueueReader& reader, const presets::Queue& queue) {
   if (!queue.settings.has_outbox) return {};
   const nlohmann::json row = reader.rows(queue, late_events_query).at(0);
-  return {inspect::number_of(row, "events").value_or(0), inspect::text_of(row, "job"),
-          inspect::text_of(row, "error")};
-}
-
-std::vector<Finding> examine_outbox(const std::string& kind, const LateEvents& late) {
-  if (late.count == 0) return {};
+  const std::int64_t count = inspect::number_of(row, "events").value_or(0);
+  if (count == 0) return {};
+  const std::string& kind = queue.settings.kind;
+  const std::string job = inspect::text_of(row, "job");
+  const std::string error = inspect::text_of(row, "error");
   const std::string text =
       fmt::format("{} for --on-recovery waited for more than 5 minutes, the oldest about job {}",
-                  oncall::counted(late.count, "event"), late.job);
+                  oncall::counted(count, "event"), job);
   Finding finding =
-      late.error.empty()
+      error.empty()
           ? failure(
                 "undelivered_events", text + "; no delivery has ended",
                 "start ql3 watch --report-only with --on-recovery; or discard the events with: " +
                     setup_command(kind, "--no-outbox"))
-          : failure("undelivered_events",
-                    fmt::format("{}; the receiver failed: {}", text, late.error),
+          : failure("undelivered_events", fmt::format("{}; the receiver failed: {}", text, error),
                     "correct the receiver, and the watcher will try again");
-  finding.id = late.job;
-  finding.count = late.count;
+  finding.id = job;
+  finding.count = count;
   return {finding.of(kind)};
 }
 

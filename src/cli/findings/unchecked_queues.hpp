@@ -4,6 +4,7 @@
 #include <span>
 
 #include <string>
+#include <vector>
 
 #include "cli/findings/finding.hpp"
 #include "cli/oncall/inspect/reader.hpp"
@@ -32,5 +33,10 @@ Finding other_registry_finding(const std::string& obstacle, bool is_expected);
 // Whether the queue is not set up, while that of the same library in another schema is.
 bool is_new_tenant(const presets::Queue& queue, std::span<const presets::Queue> all);
 Finding new_tenant_finding(const presets::Queue& queue);
+
+// Tables that look like one that is set up with --table, in other schemas. Only the user can tell
+// a new tenant's table from a backup, so they are warnings.
+// Those that have a running row, or cannot be read. Throws StoreError.
+std::vector<Finding> examine_other_tenants(inspect::QueueReader& reader, bool skips_other_owners);
 
 }  // namespace ql3::cli::findings

@@ -5,7 +5,7 @@
 #include "cli/oncall/dispatches.hpp"
 #include "cli/oncall/jobs.hpp"
 #include "cli/oncall/stores/job_stores.hpp"
-#include "cli/screens/web/paging.hpp"
+#include "cli/screens/web/page.hpp"
 
 namespace ql3::cli::web {
 

@@ -7,7 +7,7 @@
 
 #include "cli/oncall/queue_facts.hpp"
 #include "cli/oncall/table_jobs.hpp"
-#include "cli/screens/web/paging.hpp"
+#include "cli/screens/web/page.hpp"
 #include "core/limits.hpp"
 
 namespace ql3::cli::web {

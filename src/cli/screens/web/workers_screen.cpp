@@ -1,5 +1,5 @@
 // The list of workers.
-#include "cli/oncall/workers.hpp"
+#include "cli/oncall/overview.hpp"
 #include "cli/screens/web/values.hpp"
 
 namespace ql3::cli::web {
