@@ -25,7 +25,6 @@
 #include "cli/base/database.hpp"
 #include "cli/base/choice.hpp"
 #include "cli/base/help.hpp"
-#include "cli/base/usage_error.hpp"
 #include "cli/base/output.hpp"
 #include "cli/setup/detach.hpp"
 #include "cli/watch/route_command.hpp"

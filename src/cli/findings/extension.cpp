@@ -51,16 +51,17 @@ std::vector<Finding> examine_extension(Connection& control, const oncall::Overvi
     }
   }
   // ql3_ready compares the whole catalog, so it is asked only where the check may fail.
-  const auto report = [&](const char* may_fail, ReadyExtent extent, const char* name,
-                          const char* as) {
-    if (!covers_setup || oncall::fetch(control, may_fail).empty()) return;
-    for (const ReadyCheck& check : ask_ready(control, extent)) {
-      if (check.name == name && !check.ok)
-        found.push_back(advisory(warning(as, check.detail, check.remedy)));
+  if (covers_setup && !oncall::fetch(control, may_be_testing_query).empty()) {
+    for (const ReadyCheck& check : ask_ready(control)) {
+      if (check.name == "testing" && !check.ok)
+        found.push_back(advisory(warning("test_server", check.detail, check.remedy)));
     }
-  };
-  report(may_be_testing_query, ReadyExtent::everything, "testing", "test_server");
-  report(may_need_update_query, ReadyExtent::state, "update", "extension_update");
+  }
+  if (!covers_setup || oncall::fetch(control, may_need_update_query).empty()) return found;
+  for (const ReadyCheck& check : ask_ready(control, ReadyExtent::state)) {
+    if (check.name == "update" && !check.ok)
+      found.push_back(advisory(warning("extension_update", check.detail, check.remedy)));
+  }
   return found;
 }
 

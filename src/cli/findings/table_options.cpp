@@ -10,7 +10,7 @@
 #include "cli/base/database_in_use.hpp"
 #include "cli/findings/setup.hpp"
 #include "cli/presets/quoting.hpp"
-#include "cli/presets/table/option_trials.hpp"
+#include "cli/presets/table/trial.hpp"
 #include "cli/presets/table/sql_text.hpp"
 #include "cli/base/remedy.hpp"
 

@@ -1,4 +1,4 @@
-// Renders the embedded Mustache templates. Every value is HTML-escaped.
+// Renders the embedded Mustache templates, which HTML-escapes every value, and pages long lists.
 #pragma once
 
 #include <kainjow/mustache.hpp>
