@@ -26,7 +26,7 @@ def strangers(server, user_of):
                  f"a login {attributes or 'without privileges'} gets a page and a status that name the queue")
             for path in ("/", "/jobs", "/workers", "/search?q=stuck", "/job?kind=tasks&id=stuck"):
                 has(user.open(path), 'as role "app"', f"{path} names the role")
-            for words, code in ((["status", "--check"], 1), (["status", "--check", "--own-queues"], 1), (["workers"], 1), (["ready"], 3), (["top", "--json"], 0)):
+            for words, code in ((["status", "--check"], 1), (["status", "--check", "--own-queues"], 1), (["workers"], 1), (["ready"], 3), (["top", "--once"], 0)):
                 has(site.ql3(*words, codes=(code,), **login), "tasks", f"so does ql3 {' '.join(words)}")
 
 

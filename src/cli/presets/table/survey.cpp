@@ -90,7 +90,7 @@ struct SurveyedColumn {
 
   // Many applications write '', 0 or false where others write NULL.
   std::string is_set() const {
-    const std::string column = sql_identifier(name);
+    std::string column = sql_identifier(name);
     if (category == 'B') return column;
     if (category == 'S') return column + "::text <> ''";
     return column + (category == 'N' ? "::text <> '0'" : " IS NOT NULL");
@@ -196,7 +196,7 @@ void add_set_columns(const SurveyedTable& table, const SurveyedColumn* status,
       where = "in no row";
     } else if (states.size() == 1 && states[0][2][at] < states[0][1]) {
       where = "only in some rows";
-    } else if (values.size() < states.size()) {
+    } else if (status != nullptr && values.size() < states.size()) {
       where = fmt::format("only where {} is {}", status->sql, fmt::join(values, " or "));
     }
     if (!where.empty()) groups[where].push_back(table.columns[at].sql);
