@@ -1,5 +1,5 @@
-// What becomes of a worker's processes when it should stop, or when its command has ended. This is
-// the table of "Leftover processes" in docs/6-reference/exits.md. Nothing here performs I/O or reads a clock.
+// What becomes of a worker's processes at a stop, or when its command has ended: the table
+// "Leftover processes" of docs/6-reference/exits.md. Nothing here performs I/O or reads a clock.
 #pragma once
 
 #include <cstdint>
