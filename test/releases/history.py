@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tap import EXTENDED, ROOT, SAMPLE
+from tap import EXTENDED, ROOT, SAMPLE, note
 
 HERE = Path(__file__).parent
 
@@ -45,6 +45,13 @@ def releases_with_cli():
 def lacks_cli(commit):
     """Why a case that needs this release's CLI does not apply to this run, or None."""
     return None if commit in releases_with_cli() else f"it needs the CLI of {commit}, which QL3_RELEASES={commit} selects"
+
+
+def with_cli(commit, *cases):
+    """These cases, unless they do not apply."""
+    if obstacle := lacks_cli(commit):
+        note(f"{', '.join(case.__name__ for case in cases)} does not apply: {obstacle}")
+    return () if obstacle else cases
 
 
 def has_fleet(commit):

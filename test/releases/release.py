@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 import psycopg2
-from history import HERE, lacks_cli, listed_commits, released_commits, releases_with_cli  # for the tests too  # noqa: F401
+from history import HERE, lacks_cli, listed_commits, released_commits, releases_with_cli, with_cli  # for the tests too  # noqa: F401
 from tap import DEADLINE, ROOT, Throwaway, link_or_copy
 
 PGROOT = Path(os.environ.get("QL3_PGROOT", f"{ROOT}/build/pgroot"))

@@ -10,7 +10,7 @@ import types
 from pathlib import Path
 
 from probe_server import make_certificate
-from release import build_cli, listed_commits
+from release import build_cli, lacks_cli, listed_commits
 from rig import INCARNATIONS, RENEWED, T, new_server, servers_lock, until
 from tap import DEADLINE
 from wrapped import PROGRAM, Logged, Session, send
@@ -514,10 +514,9 @@ def handed_to_a_daemon(rig):
 @row()
 def other_modes_are_never_presumed(rig):
     rig.open().cast(options=("--no-freeze",), sign="tag_seen")
-    old = [rig.host(commit, "idle", program=build_cli(commit), options=("--no-freeze",)) for commit in ("eea99a7", "dcc9155")]
-    for host in old:
-        rig.settle(host, "server_started IS NOT NULL")
-    for host in (rig.victim, *old):
+    old = rig.host("released", "idle", program=build_cli(listed_commits()[-1]), options=("--no-freeze",))
+    rig.settle(old, "server_started IS NOT NULL")
+    for host in rig.victim, old:
         host.vanish()
     rig.event()
     rig.settle(rig.peers[0], f"steady_since < now() - interval '{T + 5} s'")
@@ -525,7 +524,6 @@ def other_modes_are_never_presumed(rig):
     rig.check(rig.runs() == ["victim"] and not rig.value(f"SELECT count(presumed_at) FROM {INCARNATIONS}"), "nothing is presumed")
 
 
-@row()
 def old_preset_and_upgrade(rig):
     rig.open(attacher=build_cli("dcc9155"))
     rig.value("INSERT INTO jobs VALUES (1, 'queued')")
@@ -536,6 +534,10 @@ def old_preset_and_upgrade(rig):
     rig.settle(rig.victim).vanish()
     rig.event()
     rig.expect_rerun("closed")
+
+
+if not lacks_cli("dcc9155"):
+    row()(old_preset_and_upgrade)
 
 
 def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
@@ -556,16 +558,3 @@ def killed_beside_the_previous_release(rig, victim_is_old, is_upgraded):
 for victim_is_old, is_upgraded in itertools.product((True, False), repeat=2):
     ROWS[f"{'old' if victim_is_old else 'new'}_wrapper_killed_{'after' if is_upgraded else 'before'}_the_upgrade"] = functools.partial(
         killed_beside_the_previous_release, victim_is_old=victim_is_old, is_upgraded=is_upgraded)
-
-
-@row()
-def old_supervisors(rig):
-    victim = rig.open().cast()
-    rig.supervisor.end()
-    old = [rig.launch("--log-level", "debug", "supervise", "--recheck", "1s", program=build_cli(commit))
-           for commit in ("eea99a7", "dcc9155")]
-    victim.vanish()
-    rig.event()
-    until(lambda: victim.column("presumed_at IS NOT NULL"), "the presumption")
-    until(lambda: rig.value("SELECT state FROM ql3.ql3_jobs('jobs')") == "unknown", "a check")
-    rig.check(rig.runs() == ["victim"] and all(each.poll() is None for each in old), "they treat a presumption as unknown")

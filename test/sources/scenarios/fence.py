@@ -11,7 +11,7 @@ from pathlib import Path
 import psycopg2
 from presets.queues import QUEUES
 from release import build_cli
-from suite import in_old_releases, needs_trigger, only, only_tables, scenario, send, until
+from suite import in_old_releases, needs_cli, needs_trigger, only, only_tables, scenario, send, until
 from suite.sessions import WRITES, SessionWorker
 from tap import DEADLINE
 from wrapped import start_pooler
@@ -245,7 +245,7 @@ def crash_spares_other_queues(site):
     others_run_again(site, others)
 
 
-@scenario(in_any_source, extended=True)
+@scenario(needs_cli("eea99a7"), in_any_source, extended=True)
 def wrapper_is_too_old_to_stop(site):
     site.supervise()
     first, others = busy_worker(site, options=QUICK, program=build_cli("eea99a7"))
@@ -434,7 +434,7 @@ def fence_is_turned_off(site):
     carries_on(site, worker)
 
 
-@scenario(needs_trigger, refuses_takes, in_old_releases, in_one_mode, ci=["river"], extended=True)
+@scenario(needs_cli("efdec82"), needs_trigger, refuses_takes, in_old_releases, in_one_mode, ci=["river"], extended=True)
 def fence_of_1_4_0(site):
     site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
     worker = late_worker(site)
@@ -445,7 +445,7 @@ def fence_of_1_4_0(site):
     site.same([outcome(worker.take, "job"), outcome(worker.finish, "job")], [None, None], "the job does not block the worker's fetches")
 
 
-@scenario(needs_trigger, refuses_takes, in_old_releases, in_one_mode, ci=["river"], extended=True)
+@scenario(needs_cli("efdec82"), needs_trigger, refuses_takes, in_old_releases, in_one_mode, ci=["river"], extended=True)
 def second_requeue_replaces_an_old_fence(site):
     site.execute(build_cli("efdec82"), "attach", *site.source.attach_options, "--install-only", "--yes")
     worker = late_worker(site)

@@ -3,7 +3,7 @@
 import json
 
 from release import build_cli
-from suite import PROGRAM, in_old_releases, needs_failed_state, only, scenario, until
+from suite import PROGRAM, in_old_releases, needs_cli, needs_failed_state, only, scenario, until
 from tap import DEADLINE
 
 from scenarios import pools, presumption, spread
@@ -191,7 +191,7 @@ def broken_statement_is_found_early(site):
     site.sql("ALTER TABLE store.reports DISABLE ROW LEVEL SECURITY")
 
 
-@scenario(in_old_releases, only("no_watcher", because="it tests the setup"), no_watcher=True, extended=True)
+@scenario(needs_cli("1dddebd2"), in_old_releases, only("no_watcher", because="it tests the setup"), no_watcher=True, extended=True)
 def broken_statement_allows_the_upgrade(site):
     site.execute(build_cli("1dddebd2"), "setup", "--yes", *site.source.watch_options, "--then", statement(site))
     site.sql("ALTER TABLE resets RENAME TO former")

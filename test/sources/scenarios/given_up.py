@@ -6,7 +6,7 @@ import re
 import signal
 
 from release import build_cli
-from suite import needs_failed_state, only, scenario, send, until
+from suite import needs_cli, needs_failed_state, only, scenario, send, until
 from wrapped_queue import INSTALLED
 
 RETRIES = {
@@ -173,7 +173,7 @@ def withdrawn_job_at_its_limit(site):
     site.same(list(failures(site)), [site.ids["other"]], "only the worker's other job is given up")
 
 
-@scenario(can_withdraw, only("no_watcher", because="the upgrade is the same in every mode"), no_watcher=True, extended=True)
+@scenario(needs_cli("92c2d549"), can_withdraw, only("no_watcher", because="the upgrade is the same in every mode"), no_watcher=True, extended=True)
 def job_was_withdrawn_before_the_upgrade(site):
     if site.kind == "procrastinate":
         # The preset of 1.8.0 needs a retry that raises the conflict with a waiting job, as it does before Procrastinate 3.12.

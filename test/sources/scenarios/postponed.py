@@ -7,7 +7,7 @@ import shlex
 
 import truth
 from release import build_cli
-from suite import PROGRAM, needs_slots, only, scenario, until
+from suite import PROGRAM, needs_cli, needs_slots, only, scenario, until
 from webhook import Receiver
 
 from scenarios import retries, spread, upgrade
@@ -204,7 +204,7 @@ def crashing_job_is_kept_for_a_day(site):
     site.same(site.starts("kept"), ["survivor"], "another worker's job is left alone")
 
 
-@scenario(only("pgqueuer", "delayed_job", because="no other default has changed"), upgrade.is_preset_of_wrappers, no_watcher=True, extended=True)
+@scenario(needs_cli("bfd9e052"), only("pgqueuer", "delayed_job", because="no other default has changed"), upgrade.is_preset_of_wrappers, no_watcher=True, extended=True)
 def setup_raises_only_the_former_default(site):
     def limit_after_upgrade(*options):
         site.execute(build_cli("bfd9e052"), "setup", "--yes", *options)

@@ -2,8 +2,8 @@
 
 import re
 
-from release import build_cli, listed_commits
-from suite import PROGRAM, only, scenario, until
+from release import build_cli, lacks_cli, listed_commits
+from suite import PROGRAM, needs_cli, only, scenario, until
 from suite.sessions import SessionWorker
 from tap import DEADLINE, EXTENDED
 
@@ -142,8 +142,8 @@ OVERLOADS = (("||", "text", "integer", "text"), ("=", "varchar", "varchar", "boo
 @scenario(alone, only("django_tasks_db", "delayed_job", "laravel", "pgqueuer", because="only a declared option runs on the owner's whole path"),
           no_watcher=True)
 def preset_calls_no_overload(site):
-    # Up to 1.6.0, the stored options were not qualified. CI builds only the last release.
-    site.execute(build_cli("1d5ed872" if EXTENDED else listed_commits()[-1]), "setup", "--yes", *site.source.watch_options)
+    # Up to 1.6.0, the stored options were not qualified. Most runs lack that release's CLI.
+    site.execute(build_cli(listed_commits()[-1] if lacks_cli("1d5ed872") else "1d5ed872"), "setup", "--yes", *site.source.watch_options)
     stranger = add_stranger(site)
     stranger.rows("CREATE FUNCTION json_agg(record) RETURNS json LANGUAGE plpgsql AS $$ BEGIN RAISE 'borrowed'; END $$")
     site.set_up(*(("--on-death", "fail") if site.source.can_fail else ()))
@@ -159,7 +159,7 @@ def preset_calls_no_overload(site):
     site.same(site.state("lost"), "failed" if site.source.can_fail else "waiting", "nor does the transition")
 
 
-@scenario(alone, in_a_table, no_watcher=True, extended=True)
+@scenario(needs_cli("1d5ed872"), alone, in_a_table, no_watcher=True, extended=True)
 def upgrade_activates_the_limit(site):
     released = build_cli("1d5ed872")  # the only release whose preset recovers without enforcing the limit
     site.execute(released, "setup", "--yes", *site.source.watch_options, "--max-runtime", "1s")

@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from release import build_cli, output
-from suite import in_old_releases, needs_failed_state, needs_slots, only, only_tables, scenario, until
+from suite import in_old_releases, needs_cli, needs_failed_state, needs_slots, only, only_tables, scenario, until
 from suite.sessions import SessionWorker
 from tap import ROOT
 from wrapped import PROGRAM
@@ -12,7 +12,7 @@ from wrapped import PROGRAM
 from scenarios import spread
 
 
-@scenario(only_tables, in_old_releases, extended=True)
+@scenario(needs_cli("dcc9155"), only_tables, in_old_releases, extended=True)
 def attached_table(site):
     site.execute(build_cli("dcc9155"), "attach", *site.source.attach_options, "--install-only", "--yes")
     site.add("first", "before", "shared", "after")
@@ -90,7 +90,7 @@ def spreads_its_crash_delay(source, mode):
     return None if mode == "no_watcher" else "the source computes the delay for every mode"
 
 
-@scenario(needs_slots, spread.has_spread, spreads_its_crash_delay, no_watcher=True, extended=True)
+@scenario(needs_cli("1dddebd2"), needs_slots, spread.has_spread, spreads_its_crash_delay, no_watcher=True, extended=True)
 def spread_begins_at_the_upgrade(site):
     """With 1.7.0, a job may have waited for its turn for longer than the spread lasts."""
     released = build_cli("1dddebd2")

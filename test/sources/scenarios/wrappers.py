@@ -6,7 +6,7 @@ import time
 
 import psycopg2
 from release import build_cli
-from suite import PROGRAM, only, scenario, send, until
+from suite import PROGRAM, needs_cli, only, scenario, send, until
 from suite.sessions import SessionWorker
 from tap import DEADLINE
 
@@ -119,7 +119,7 @@ def watcher_takes_over(site):
     take_over(site, PROGRAM)
 
 
-@scenario(alone, in_a_table, no_watcher=True, extended=True)
+@scenario(needs_cli("7d762092"), alone, in_a_table, no_watcher=True, extended=True)
 def watcher_of_1_5_0_takes_over(site):
     take_over(site, build_cli("7d762092"))
 
@@ -293,9 +293,13 @@ def doctor_asks_for_a_watcher(site):
     site.ql3("setup", "--yes", "--kind", "tasks", "--restart-stalled", "off")
     site.same(findings(site), {}, "doctor's remedy works")
 
+
+@scenario(needs_cli("7d762092"), alone, in_a_table, no_watcher=True, extended=True)
+def wrapper_of_1_5_0_needs_a_watcher(site):
+    site.set_up()
     old = site.hold("old", "lost", program=build_cli("7d762092"))
     site.await_renewal(old)
-    site.same([list(findings(site)), site.json("status")["jobs"][0]["alive"]], [["wrapper_outdated"], 1], "so does a wrapper of 1.5.0")
+    site.same([list(findings(site)), site.json("status")["jobs"][0]["alive"]], [["wrapper_outdated"], 1], "doctor reports it")
     old.kill()
     until(lambda: "recovery_overdue" in findings(site), "the job to be overdue")
     site.has(findings(site)["recovery_overdue"]["fix"], "start a worker", "doctor fails for its dead worker's job")

@@ -2,6 +2,6 @@
 
 from wrapped import PROGRAM, send, until
 
-from suite.cells import in_old_releases, needs_failed_state, needs_slots, needs_trigger, only, only_tables, scenario
+from suite.cells import in_old_releases, needs_cli, needs_failed_state, needs_slots, needs_trigger, only, only_tables, scenario
 
-__all__ = ["PROGRAM", "in_old_releases", "needs_failed_state", "needs_slots", "needs_trigger", "only", "only_tables", "scenario", "send", "until"]
+__all__ = ["PROGRAM", "in_old_releases", "needs_cli", "needs_failed_state", "needs_slots", "needs_trigger", "only", "only_tables", "scenario", "send", "until"]

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import sql_coverage
 import tap
+from history import lacks_cli
 
 from suite.release_cells import release_cells
 from suite.site import MissingPrivilege, Server, Site
@@ -91,6 +92,10 @@ def needs_slots(source, _):
 
 def in_old_releases(source, _):
     return "its preset is newer than the release that this starts from" if source.kind == "symfony_messenger" else None
+
+
+def needs_cli(commit):
+    return lambda _source, _mode: lacks_cli(commit)
 
 
 def needs_failed_state(source, _):
