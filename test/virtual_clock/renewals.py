@@ -63,12 +63,13 @@ def renew_plainly(world, host):
 def plain_renewal_withdraws_the_consent(world):
     world.start(patience=T)
     host = world.start(patience=T, habit="sleeps").take(1)
+    world.wait(5)
     host.pause()
     world.wait(5)
     assert host.column("presumed_on") is not None, "a witness has noted its silence"
     for _ in range(T):
         assert renew_plainly(world, host) == "renewed", "it renews for longer than a presumption takes"
-    world.wait(8)
+    world.wait(T - 4)
     assert world.status(1) == "running", "a second short pause costs it no job"
 
 
