@@ -132,7 +132,6 @@ std::vector<IncarnationTable> Registry::tables() {
                      .is_crowded = flag("is_crowded"),
                      .reads_names = flag("reads_names"),
                      .spares_sessions = flag("spares_sessions"),
-                     .reports_obstacles = flag("is_preset"),
                      .queue_schema = text("queue_schema")});
     seen_catalog_ = listed_catalog_ = text("catalog_mark");
   }

@@ -27,7 +27,6 @@ struct IncarnationTable {
   bool is_crowded = false;       // it has far more rows than wrappers leave between two prunings
   bool reads_names = false;      // its source finds QL3_WORKER in the job's row, and needs no tag
   bool spares_sessions = false;  // ql3 setup does not add that function to a custom source
-  bool reports_obstacles = false;
   std::string queue_schema = {};
 };
 
