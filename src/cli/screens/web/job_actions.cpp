@@ -64,7 +64,8 @@ PresentJob look_again(oncall::JobStore& store, const oncall::Job& shown, const F
 }
 
 // Why the action does not apply to the job. Empty if it does.
-std::string obstacle_to(const JobAction& action, oncall::JobStore& store, const oncall::Job& job) {
+std::string obstacle_on_page(const JobAction& action, oncall::JobStore& store,
+                             const oncall::Job& job) {
   if (action.name == "release") return oncall::obstacle_to_release(store, job.id);
   if (!is_delayed(job)) return {};
   if (action.name == "requeue") return job.reason;
@@ -89,7 +90,8 @@ class JobConfirmation {
       add_park(now.park, item);
       holds_.emplace_back(hold_field(shown.kind, shown.id, now.park));
       if (now.is_stale || !now.job) continue;
-      if (const std::string obstacle = obstacle_to(action_, store, *now.job); !obstacle.empty()) {
+      if (const std::string obstacle = obstacle_on_page(action_, store, *now.job);
+          !obstacle.empty()) {
         item.insert({{"fate", "It will be skipped: " + obstacle + "."}, {"fate_name", "left"}});
       } else {
         affected.push_back(*now.job);
@@ -164,7 +166,7 @@ void act_on_job(oncall::JobStore& store, const Fields& fields, const JobAction& 
     return;
   }
   item.job = *now.job;
-  item.problem = obstacle_to(action, store, item.job);
+  item.problem = obstacle_on_page(action, store, item.job);
   if (!item.problem.empty()) {
     item.result = "failed";
   } else if (action.name != "requeue") {
