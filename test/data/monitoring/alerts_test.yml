@@ -1,6 +1,6 @@
 # promtool test rules: each alert stays quiet until its time is over, and then says for what it fires and for nothing else.
 # t/monitoring runs it, and wants a test of every alert.
-rule_files: [../../../../docs/monitoring/alerts.yml]
+rule_files: [../../../docs/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: Ql3NoSupervisor
