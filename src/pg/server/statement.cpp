@@ -110,9 +110,9 @@ void intend_to_write_one(const char* table) {
 }
 
 // SPI_prepare leaves another memory context current; the caller's, often a scratch, is restored.
-SPIPlanPtr prepare_kept(const char* sql, int count, Oid* types) {
+SPIPlanPtr prepare_kept(const char* sql, int count, Oid* types, int cursor_options) {
   MemoryContext const before = CurrentMemoryContext;
-  SPIPlanPtr plan = SPI_prepare(sql, count, types);
+  SPIPlanPtr plan = SPI_prepare_cursor(sql, count, types, cursor_options);
   MemoryContextSwitchTo(before);
   if (plan == nullptr)
     elog(ERROR, "could not prepare an internal ql3 statement: %s", SPI_result_code_string(SPI_result));

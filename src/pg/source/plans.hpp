@@ -47,7 +47,7 @@ constexpr int equal_ids_max = 64;
 source_plans& plans_of(const source& which, const resolved_source& found);
 
 // For further plans on a source. REQUIRES: inside a leaf.
-SPIPlanPtr prepare_on_source(const char* sql, int count, Oid* types);
+SPIPlanPtr prepare_on_source(const char* sql, int count, Oid* types, int cursor_options = 0);
 // Does nothing if the plans exist. REQUIRES: inside a leaf.
 void prepare_validity_checks(source_plans& plans, const source& which);
 // The condition that row s comes after the place ($1 lost_at, $2 id).

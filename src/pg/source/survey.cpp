@@ -52,14 +52,17 @@ rows run_survey(source_plans& plans, const source& from, survey_of what, const s
     set_local("enable_hashagg", "on", GUC_ACTION_LOCAL);
     // That table is often empty when it is analyzed. A kept plan would go on comparing every job with all of it.
     set_local("enable_material", "off", GUC_ACTION_LOCAL);
-    set_local("plan_cache_mode", "force_custom_plan", GUC_ACTION_LOCAL);
+    // Only the survey itself is planned each time. The setting force_custom_plan would also reach the statements of
+    // each function that the source calls for a job.
+    set_local("plan_cache_mode", "auto", GUC_ACTION_LOCAL);
     if (plan != nullptr) return;
     Oid types[] = {TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTARRAYOID};
     survey_text const text =
         survey_text_of(plans, from, batch.after ? after_place(plans) : "s.lost_at IS NOT NULL", "");
     around_batch const query = what == survey_of::workers ? workers_of_batch(text.key, text.group_by, "$3")
                                                           : jobs_of_batch(text.key, text.group_by, "$4");
-    plan = prepare_on_source(psprintf("%s%s%s", query.before.c_str(), text.batch, query.after.c_str()), 4, types);
+    plan = prepare_on_source(psprintf("%s%s%s", query.before.c_str(), text.batch, query.after.c_str()), 4, types,
+                             CURSOR_OPT_CUSTOM_PLAN);
   });
   params given;
   if (batch.after) given.time(batch.after->lost_at).text(batch.after->id);
