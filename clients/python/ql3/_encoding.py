@@ -66,7 +66,7 @@ def _convert(value: Any, canonical: bool, in_model: bool = False) -> Any:
         # A dataclass or a model is the application's own data, unless it has a request, whose headers may hold credentials.
         is_record = dataclasses.is_dataclass(type(value)) or is_pydantic_model(type(value))
         if not is_record or hasattr(value, "request"):
-            if has_own_members(value, is_record):
+            if is_orm_object(value) or has_own_members(value, is_record):
                 raise TypeError(f"{type(value).__name__} has a request or headers, which are not stored")
             return response_as_json(value, status)
     if dataclasses.is_dataclass(type(value)):
