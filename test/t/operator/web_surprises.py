@@ -48,6 +48,11 @@ def owner_without_a_profile(server, user_of):
         user.open("/job?kind=tasks&id=busy")
         user.press("Park")
         has(user.submit(), "Done: parked", "it can act on its queue")
+        site.ql3("release", "tasks", "busy", "--reason", "r")
+        site.db.rows(MAILS)
+        site.ql3("attach", "--yes", "--table", "mails", *TASKS[2:], QL3_DSN=site.url_as("administrator", "SUPERUSER"))
+        has(site.ql3("status", "--check", "--own-queues", codes=(1,)), "mails: this login cannot check its jobs",
+            "its own queue that the extension recovers does not pass unseen")
 
 
 def one_headline(server, user_of):
