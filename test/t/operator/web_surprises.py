@@ -42,7 +42,7 @@ def owner_without_a_profile(server, user_of):
         same(follow_every_link(lambda path: (user.open(path), user.status, user.page)[1:])[0], [], "every link works")
         has(user.open("/dispatches"), "cannot see the dispatches", "the dispatches are not said to be missing")
         for words, code in ((["doctor"], 1), (["doctor", "--own-queues"], 0), (["status", "--check"], 1), (["status", "--check", "--own-queues"], 0),
-                            (["workers"], 0), (["ready"], 3), (["audit"], 1)):
+                            (["workers"], 1), (["ready"], 3), (["audit"], 1)):
             has(site.ql3(*words, codes=(code,)), "cannot see the extension's jobs and dispatches", f"ql3 {' '.join(words)} names the rest")
         site.ql3("pause", "--all", "--reason", "it would miss the extension's kinds", codes=(3,))
         user.open("/job?kind=tasks&id=busy")
