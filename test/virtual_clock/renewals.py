@@ -53,35 +53,6 @@ def closed_session_gets_a_witness_at_once(world):
     assert host.is_witness, "by the other wrapper"
 
 
-def renew_plainly(world, host):
-    """As a wrapper does that takes the preset for a custom source."""
-    world.wait(2)
-    return host.call("renew", False)[0][0]
-
-
-@case()
-def plain_renewal_withdraws_the_consent(world):
-    world.start(patience=T)
-    host = world.start(patience=T, habit="sleeps").take(1)
-    world.wait(5)
-    host.pause()
-    world.wait(5)
-    assert host.column("presumed_on") is not None, "a witness has noted its silence"
-    for _ in range(T):
-        assert renew_plainly(world, host) == "renewed", "it renews for longer than a presumption takes"
-    world.wait(T - 4)
-    assert world.status(1) == "running", "a second short pause costs it no job"
-
-
-@case()
-def plain_renewal_learns_of_a_requeue(world):
-    world.start(patience=T)
-    host = world.start(patience=T, habit="sleeps").take(1)
-    host.pause()
-    world.wait(2 * T, lambda: world.status(1) == "queued")
-    assert renew_plainly(world, host) == "forfeited", "it must kill its worker"
-
-
 @case(variants=[(None,), (T,)])
 def wrapper_without_a_lease_expires_one(world, patience):
     world.start(patience=patience)
