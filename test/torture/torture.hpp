@@ -1,6 +1,6 @@
-// A module for the test of the boundary (test/t/extension/boundary): it throws, raises and is cancelled in
-// every way that src/pg can. Built by `make pgroot` from the objects of the extension; never part
-// of an installation.
+// A module for the test of the boundary (test/t/extension/boundary): it throws, raises and is
+// cancelled in every way that src/pg can. Built by `make pgroot` from the objects of the extension;
+// never part of an installation.
 #pragma once
 
 #include "pg/session/session.hpp"

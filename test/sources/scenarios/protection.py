@@ -5,7 +5,7 @@ import re
 from release import build_cli, lacks_cli, listed_commits
 from suite import PROGRAM, needs_cli, only, scenario, until
 from suite.sessions import SessionWorker
-from tap import DEADLINE, EXTENDED
+from tap import DEADLINE
 
 from scenarios.wrappers import alone, by_wrappers, findings, in_a_table, lose, on_requeue
 

@@ -1,4 +1,5 @@
 -- The tables of incarnations, and what they belong to. The presets of 1.13.0 were the first with incarnation_holds.
+-- Every earlier one has intact or taken, and the tables of a custom source have neither.
 --
 -- Any role could create objects with these names, and the wrapper would run its code. Without
 -- --schema, a table is therefore trusted only if the worker's role already depends on its owner.
@@ -14,7 +15,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
           AND NOT pg_catalog.has_schema_privilege('public', home.oid, 'CREATE') AS is_trusted,
        c.oid,
        '_incarnation_holds' = ANY (suffixes) AS is_preset,
-       '_incarnation_holds' <> ALL (suffixes) AND c.relname <> 'ql3_incarnations' AS is_outdated,
+       '_incarnation_holds' <> ALL (suffixes) AND suffixes && ARRAY['_intact', '_taken'] AS is_outdated,
        c.reltuples > 10000 AS is_crowded,
        {} AS catalog_mark,
        '_tag_in' = ANY (suffixes) AS reads_names,
@@ -24,7 +25,7 @@ SELECT pg_catalog.quote_ident(n.nspname::text) || '.' || c.relname::text AS name
   JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
  CROSS JOIN LATERAL (
        SELECT coalesce(pg_catalog.array_agg(suffix), ARRAY[''])
-         FROM (VALUES ('_incarnation_holds'), ('_tag_in'), ('_incarnation_spare')) AS wanted (suffix)
+         FROM (VALUES ('_incarnation_holds'), ('_intact'), ('_taken'), ('_tag_in'), ('_incarnation_spare')) AS wanted (suffix)
         WHERE (SELECT true FROM pg_catalog.pg_proc
                 WHERE proname = (pg_catalog.left(c.relname::text, -13) || suffix)::name
                   AND pronamespace = c.relnamespace AND proowner = c.relowner LIMIT 1)
