@@ -3,11 +3,12 @@
 import os
 import subprocess
 
-from program import ROOT
+from tap import ROOT
 
 PLACE = f"{ROOT}/build/go"
 CACHE = subprocess.check_output([f"{ROOT}/test/tools/cache", "go-build"], text=True).strip()
-ENVIRONMENT = {**os.environ, "GOCACHE": CACHE, "GOFLAGS": "-p=1", "GOTOOLCHAIN": "local", "CGO_ENABLED": "0"}
+# As in test/tools/install-queues, so that the standard library and pgx are compiled only once.
+ENVIRONMENT = {**os.environ, "GOCACHE": CACHE, "GOFLAGS": "-p=1 -trimpath", "GOTOOLCHAIN": "local", "CGO_ENABLED": "0"}
 
 
 def go(module, *words, **environment):

@@ -12,9 +12,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import golang
 from queue_database import QueueDatabase
 from tap import ROOT
-from wrapped import ENVIRONMENT, PROGRAM, SCRATCH
+from wrapped import PROGRAM, SCRATCH
 
 QUEUES = ("graphile_worker", "pg_boss", "procrastinate", "river")
 INSTALLED = Path(os.environ.get("QL3_QUEUES", f"{ROOT}/build/queues"))  # test/t/queues/queue_newest names another folder
@@ -35,8 +36,8 @@ def worker_command(queue):
         built = SCRATCH / "river-worker"
         inputs = " ".join([subprocess.getoutput("go version"), *(path.read_text() for path in (SOURCES / "river.go", module / "go.mod"))])
         subprocess.run([f"{ROOT}/test/tools/cached", built, inputs.strip(),
-                        "go", "build", "-trimpath", "-o", built / "worker", SOURCES / "river.go"],
-                       cwd=module, env=ENVIRONMENT | {"GOTOOLCHAIN": "local"}, check=True)
+                        "go", "build", "-o", built / "worker", SOURCES / "river.go"],
+                       cwd=module, env=golang.ENVIRONMENT, check=True)
         return [built / "worker"]
     (folder / "node_modules").symlink_to(INSTALLED / queue / "node_modules")
     return ["node", folder / f"{queue}.mjs"]
